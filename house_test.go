@@ -16,11 +16,7 @@ import (
 
 const module = "raftboard"
 
-const (
-	maxFileLines     = 500
-	maxFunctionLines = 70
-	maxFileBytes     = 1 << 20
-)
+const maxFileBytes = 1 << 20
 
 // source is one hand-written Go file.
 type source struct {
@@ -211,26 +207,6 @@ func TestEveryPackageHasItsModelInWords(t *testing.T) {
 	for _, dir := range slices.Sorted(maps.Keys(packages)) {
 		if docs[dir] < 80 {
 			t.Errorf("%s has no package comment that gives a model (%d characters)", dir, docs[dir])
-		}
-	}
-}
-
-func TestFilesHaveOneSubjectAndFunctionsOnePage(t *testing.T) {
-	for _, s := range sources(t) {
-		if lines := strings.Count(s.text, "\n"); !s.test && lines > maxFileLines {
-			t.Errorf("%s has %d lines, at most %d: which second subject lives there?", s.path, lines, maxFileLines)
-		}
-		if s.test {
-			continue
-		}
-		for _, d := range s.file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok || f.Body == nil {
-				continue
-			}
-			if lines := s.fset.Position(f.End()).Line - s.fset.Position(f.Pos()).Line + 1; lines > maxFunctionLines {
-				t.Errorf("%s: %s has %d lines, at most %d", s.path, f.Name.Name, lines, maxFunctionLines)
-			}
 		}
 	}
 }

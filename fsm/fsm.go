@@ -19,7 +19,7 @@ import (
 const Format = state.Format
 
 // MaxLevel is the highest feature level this binary knows.
-const MaxLevel = 1
+const MaxLevel = state.Level2
 
 // Options vary an FSM. Every function is called on the apply goroutine and must not block.
 type Options struct {

@@ -337,6 +337,3 @@ func Check(c *boardpb.Command) *boardpb.Result {
 	}
 	return nil
 }
-
-// RequiredLevel is the feature level that a command needs. Level 1 is all there is.
-func RequiredLevel(*boardpb.Command) uint32 { return 1 }

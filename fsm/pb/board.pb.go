@@ -390,6 +390,68 @@ func (EndedBy) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_board_proto_rawDescGZIP(), []int{5}
 }
 
+// ItemStatus says whether an item can be claimed, and if not, why. It is derived from its Lease.
+type ItemStatus int32
+
+const (
+	ItemStatus_ITEM_STATUS_UNSPECIFIED ItemStatus = 0 // nothing is posted under the key, and nobody holds it
+	ItemStatus_ITEM_STATUS_READY       ItemStatus = 1
+	ItemStatus_ITEM_STATUS_DELAYED     ItemStatus = 2
+	ItemStatus_ITEM_STATUS_BLOCKED     ItemStatus = 3 // it needs items that are not done
+	ItemStatus_ITEM_STATUS_HELD        ItemStatus = 4
+	ItemStatus_ITEM_STATUS_PARKED      ItemStatus = 5
+	ItemStatus_ITEM_STATUS_DONE        ItemStatus = 6
+)
+
+// Enum value maps for ItemStatus.
+var (
+	ItemStatus_name = map[int32]string{
+		0: "ITEM_STATUS_UNSPECIFIED",
+		1: "ITEM_STATUS_READY",
+		2: "ITEM_STATUS_DELAYED",
+		3: "ITEM_STATUS_BLOCKED",
+		4: "ITEM_STATUS_HELD",
+		5: "ITEM_STATUS_PARKED",
+		6: "ITEM_STATUS_DONE",
+	}
+	ItemStatus_value = map[string]int32{
+		"ITEM_STATUS_UNSPECIFIED": 0,
+		"ITEM_STATUS_READY":       1,
+		"ITEM_STATUS_DELAYED":     2,
+		"ITEM_STATUS_BLOCKED":     3,
+		"ITEM_STATUS_HELD":        4,
+		"ITEM_STATUS_PARKED":      5,
+		"ITEM_STATUS_DONE":        6,
+	}
+)
+
+func (x ItemStatus) Enum() *ItemStatus {
+	p := new(ItemStatus)
+	*p = x
+	return p
+}
+
+func (x ItemStatus) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ItemStatus) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_board_proto_enumTypes[6].Descriptor()
+}
+
+func (ItemStatus) Type() protoreflect.EnumType {
+	return &file_fsm_pb_board_proto_enumTypes[6]
+}
+
+func (x ItemStatus) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ItemStatus.Descriptor instead.
+func (ItemStatus) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{6}
+}
+
 type LoopState int32
 
 const (
@@ -426,11 +488,11 @@ func (x LoopState) String() string {
 }
 
 func (LoopState) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[6].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[7].Descriptor()
 }
 
 func (LoopState) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[6]
+	return &file_fsm_pb_board_proto_enumTypes[7]
 }
 
 func (x LoopState) Number() protoreflect.EnumNumber {
@@ -439,7 +501,7 @@ func (x LoopState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LoopState.Descriptor instead.
 func (LoopState) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{7}
 }
 
 type Kind int32
@@ -618,11 +680,11 @@ func (x Kind) String() string {
 }
 
 func (Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[7].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[8].Descriptor()
 }
 
 func (Kind) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[7]
+	return &file_fsm_pb_board_proto_enumTypes[8]
 }
 
 func (x Kind) Number() protoreflect.EnumNumber {
@@ -631,7 +693,7 @@ func (x Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Kind.Descriptor instead.
 func (Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{8}
 }
 
 type Surface int32
@@ -682,11 +744,11 @@ func (x Surface) String() string {
 }
 
 func (Surface) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[8].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[9].Descriptor()
 }
 
 func (Surface) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[8]
+	return &file_fsm_pb_board_proto_enumTypes[9]
 }
 
 func (x Surface) Number() protoreflect.EnumNumber {
@@ -695,7 +757,7 @@ func (x Surface) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Surface.Descriptor instead.
 func (Surface) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{9}
 }
 
 type Outcome int32
@@ -755,11 +817,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[9].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[10].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[9]
+	return &file_fsm_pb_board_proto_enumTypes[10]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -768,7 +830,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{10}
 }
 
 // Code names an error. Numbers are for ever.
@@ -961,11 +1023,11 @@ func (x Code) String() string {
 }
 
 func (Code) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[10].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[11].Descriptor()
 }
 
 func (Code) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[10]
+	return &file_fsm_pb_board_proto_enumTypes[11]
 }
 
 func (x Code) Number() protoreflect.EnumNumber {
@@ -974,7 +1036,7 @@ func (x Code) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Code.Descriptor instead.
 func (Code) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{11}
 }
 
 // Proposed says what is known of a command that got no result.
@@ -1011,11 +1073,11 @@ func (x Proposed) String() string {
 }
 
 func (Proposed) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[11].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[12].Descriptor()
 }
 
 func (Proposed) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[11]
+	return &file_fsm_pb_board_proto_enumTypes[12]
 }
 
 func (x Proposed) Number() protoreflect.EnumNumber {
@@ -1024,7 +1086,7 @@ func (x Proposed) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Proposed.Descriptor instead.
 func (Proposed) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{12}
 }
 
 type AuditOperation int32
@@ -1084,11 +1146,11 @@ func (x AuditOperation) String() string {
 }
 
 func (AuditOperation) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[12].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[13].Descriptor()
 }
 
 func (AuditOperation) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[12]
+	return &file_fsm_pb_board_proto_enumTypes[13]
 }
 
 func (x AuditOperation) Number() protoreflect.EnumNumber {
@@ -1097,7 +1159,7 @@ func (x AuditOperation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AuditOperation.Descriptor instead.
 func (AuditOperation) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{13}
 }
 
 type AuditStatus int32
@@ -1139,11 +1201,11 @@ func (x AuditStatus) String() string {
 }
 
 func (AuditStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_pb_board_proto_enumTypes[13].Descriptor()
+	return file_fsm_pb_board_proto_enumTypes[14].Descriptor()
 }
 
 func (AuditStatus) Type() protoreflect.EnumType {
-	return &file_fsm_pb_board_proto_enumTypes[13]
+	return &file_fsm_pb_board_proto_enumTypes[14]
 }
 
 func (x AuditStatus) Number() protoreflect.EnumNumber {
@@ -1152,7 +1214,7 @@ func (x AuditStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AuditStatus.Descriptor instead.
 func (AuditStatus) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -1548,6 +1610,8 @@ type Command struct {
 	//	*Command_ForceRelease
 	//	*Command_Unpark
 	//	*Command_WaitCancel
+	//	*Command_Enqueue
+	//	*Command_Purge
 	//	*Command_PhaseDefine
 	//	*Command_PhaseLock
 	//	*Command_PhaseRenew
@@ -2020,6 +2084,24 @@ func (x *Command) GetWaitCancel() *WaitCancel {
 	return nil
 }
 
+func (x *Command) GetEnqueue() *Enqueue {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Enqueue); ok {
+			return x.Enqueue
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPurge() *Purge {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Purge); ok {
+			return x.Purge
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPhaseDefine() *PhaseDefine {
 	if x != nil {
 		if x, ok := x.Op.(*Command_PhaseDefine); ok {
@@ -2419,6 +2501,14 @@ type Command_WaitCancel struct {
 	WaitCancel *WaitCancel `protobuf:"bytes,69,opt,name=wait_cancel,json=waitCancel,proto3,oneof"`
 }
 
+type Command_Enqueue struct {
+	Enqueue *Enqueue `protobuf:"bytes,70,opt,name=enqueue,proto3,oneof"`
+}
+
+type Command_Purge struct {
+	Purge *Purge `protobuf:"bytes,71,opt,name=purge,proto3,oneof"`
+}
+
 type Command_PhaseDefine struct {
 	// phases
 	PhaseDefine *PhaseDefine `protobuf:"bytes,80,opt,name=phase_define,json=phaseDefine,proto3,oneof"`
@@ -2603,6 +2693,10 @@ func (*Command_ForceRelease) isCommand_Op() {}
 func (*Command_Unpark) isCommand_Op() {}
 
 func (*Command_WaitCancel) isCommand_Op() {}
+
+func (*Command_Enqueue) isCommand_Op() {}
+
+func (*Command_Purge) isCommand_Op() {}
 
 func (*Command_PhaseDefine) isCommand_Op() {}
 
@@ -5371,6 +5465,7 @@ type Fail struct {
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	RetryAfterMs  int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	Park          bool                   `protobuf:"varint,5,opt,name=park,proto3" json:"park,omitempty"` // park the item, however many attempts it has left (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5431,6 +5526,13 @@ func (x *Fail) GetRetryAfterMs() int64 {
 		return x.RetryAfterMs
 	}
 	return 0
+}
+
+func (x *Fail) GetPark() bool {
+	if x != nil {
+		return x.Park
+	}
+	return false
 }
 
 type Reopen struct {
@@ -5573,6 +5675,324 @@ func (x *Unpark) GetKey() string {
 	return ""
 }
 
+// Enqueue posts items in their order, all or none (feature level 2). The answer has a tally, and the key
+// and version of the last item that it posted. A refusal names the item in failed_op.
+type Enqueue struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []*Item                `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`                                    // 1 to 256
+	SkipExisting  bool                   `protobuf:"varint,2,opt,name=skip_existing,json=skipExisting,proto3" json:"skip_existing,omitempty"` // leave an item that exists as it is; otherwise it is a conflict
+	Backlog       *Backlog               `protobuf:"bytes,3,opt,name=backlog,proto3" json:"backlog,omitempty"`                                // the items are a part of this longer list
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Enqueue) Reset() {
+	*x = Enqueue{}
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Enqueue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Enqueue) ProtoMessage() {}
+
+func (x *Enqueue) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Enqueue.ProtoReflect.Descriptor instead.
+func (*Enqueue) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *Enqueue) GetItems() []*Item {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *Enqueue) GetSkipExisting() bool {
+	if x != nil {
+		return x.SkipExisting
+	}
+	return false
+}
+
+func (x *Enqueue) GetBacklog() *Backlog {
+	if x != nil {
+		return x.Backlog
+	}
+	return nil
+}
+
+type Item struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Key                string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value              []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`                                                      // a JSON document
+	Priority           *uint32                `protobuf:"varint,3,opt,name=priority,proto3,oneof" json:"priority,omitempty"`                                         // 0 (first) to 9; absent: 5
+	DelayMs            int64                  `protobuf:"varint,4,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`                                  // how long it cannot be claimed; at most 366 days
+	Needs              []string               `protobuf:"bytes,5,rep,name=needs,proto3" json:"needs,omitempty"`                                                      // at most 1,024 items that must be done first: on the board, or earlier in this list
+	ExpectedDependents uint32                 `protobuf:"varint,6,opt,name=expected_dependents,json=expectedDependents,proto3" json:"expected_dependents,omitempty"` // how many later items will need this one; keep_done spares it until they are posted
+	Source             string                 `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`
+	Summary            string                 `protobuf:"bytes,8,opt,name=summary,proto3" json:"summary,omitempty"`
+	Cites              []string               `protobuf:"bytes,9,rep,name=cites,proto3" json:"cites,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *Item) Reset() {
+	*x = Item{}
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Item) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Item) ProtoMessage() {}
+
+func (x *Item) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Item.ProtoReflect.Descriptor instead.
+func (*Item) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *Item) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Item) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Item) GetPriority() uint32 {
+	if x != nil && x.Priority != nil {
+		return *x.Priority
+	}
+	return 0
+}
+
+func (x *Item) GetDelayMs() int64 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *Item) GetNeeds() []string {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+func (x *Item) GetExpectedDependents() uint32 {
+	if x != nil {
+		return x.ExpectedDependents
+	}
+	return 0
+}
+
+func (x *Item) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Item) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *Item) GetCites() []string {
+	if x != nil {
+		return x.Cites
+	}
+	return nil
+}
+
+// Backlog places an Enqueue in a longer list. Until the list is complete, the board remembers how far it
+// got. A second run then skips those items, even if they have been finished and purged since.
+type Backlog struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`          // the same for the same list, for example its hash; at most 64 bytes
+	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"` // how many items of the list come before these
+	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`   // the length of the list
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Backlog) Reset() {
+	*x = Backlog{}
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Backlog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Backlog) ProtoMessage() {}
+
+func (x *Backlog) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Backlog.ProtoReflect.Descriptor instead.
+func (*Backlog) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *Backlog) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Backlog) GetOffset() uint64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *Backlog) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+// Purge removes finished items for good, in one bounded step (feature level 2). The answer has a tally.
+// If it also has a key, the next step gives that key as after.
+type Purge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                                 // of items, or of owned keys that hold their results
+	State         LeaseState             `protobuf:"varint,2,opt,name=state,proto3,enum=raftboard.board.v1.LeaseState" json:"state,omitempty"` // done or parked
+	OlderThanMs   int64                  `protobuf:"varint,3,opt,name=older_than_ms,json=olderThanMs,proto3" json:"older_than_ms,omitempty"`   // board time since the item ended, or since the result was written
+	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	DryRun        bool                   `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                // only count
+	KeepResults   bool                   `protobuf:"varint,6,opt,name=keep_results,json=keepResults,proto3" json:"keep_results,omitempty"` // leave results and partial work that have keys of their own
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Purge) Reset() {
+	*x = Purge{}
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Purge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Purge) ProtoMessage() {}
+
+func (x *Purge) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Purge.ProtoReflect.Descriptor instead.
+func (*Purge) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *Purge) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *Purge) GetState() LeaseState {
+	if x != nil {
+		return x.State
+	}
+	return LeaseState_LEASE_STATE_UNSPECIFIED
+}
+
+func (x *Purge) GetOlderThanMs() int64 {
+	if x != nil {
+		return x.OlderThanMs
+	}
+	return 0
+}
+
+func (x *Purge) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *Purge) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *Purge) GetKeepResults() bool {
+	if x != nil {
+		return x.KeepResults
+	}
+	return false
+}
+
 // PhaseDefine makes phases, or changes name and expected keys of those that have data.
 type PhaseDefine struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5583,7 +6003,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5595,7 +6015,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5608,7 +6028,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -5631,7 +6051,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5643,7 +6063,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5656,7 +6076,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -5704,7 +6124,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5716,7 +6136,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5729,7 +6149,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -5756,7 +6176,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5768,7 +6188,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5781,7 +6201,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -5808,7 +6228,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5820,7 +6240,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5833,7 +6253,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -5861,7 +6281,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5873,7 +6293,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5886,7 +6306,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -5920,7 +6340,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5932,7 +6352,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5945,7 +6365,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -5981,7 +6401,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5993,7 +6413,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6006,7 +6426,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -6083,7 +6503,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6095,7 +6515,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6108,7 +6528,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -6141,7 +6561,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6153,7 +6573,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6166,7 +6586,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -6190,7 +6610,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6202,7 +6622,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6215,7 +6635,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -6272,7 +6692,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6284,7 +6704,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6297,7 +6717,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -6351,7 +6771,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6363,7 +6783,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6376,7 +6796,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Phase) GetId() string {
@@ -6538,7 +6958,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6550,7 +6970,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6563,7 +6983,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -6665,7 +7085,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6677,7 +7097,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6690,7 +7110,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -6844,13 +7264,16 @@ type Namespace struct {
 	MaxAttempts   uint32                 `protobuf:"varint,7,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`         // leased: grants until an item that is given back is parked; 0: no limit
 	Unique        bool                   `protobuf:"varint,10,opt,name=unique,proto3" json:"unique,omitempty"`                                     // append: an append that asks for it adds no item that is there already
 	OneLine       bool                   `protobuf:"varint,11,opt,name=one_line,json=oneLine,proto3" json:"one_line,omitempty"`                    // append: a value with a line break is refused
+	KeepDone      uint32                 `protobuf:"varint,12,opt,name=keep_done,json=keepDone,proto3" json:"keep_done,omitempty"`                 // leased: only so many done items stay, the newest; 0: all (feature level 2)
+	KeepDoneMs    int64                  `protobuf:"varint,13,opt,name=keep_done_ms,json=keepDoneMs,proto3" json:"keep_done_ms,omitempty"`         // leased: a done item stays so long; 0: for ever (feature level 2)
+	KeepResults   bool                   `protobuf:"varint,14,opt,name=keep_results,json=keepResults,proto3" json:"keep_results,omitempty"`        // leased: results under keys of their own outlive those two (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6862,7 +7285,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6875,7 +7298,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -6941,6 +7364,27 @@ func (x *Namespace) GetOneLine() bool {
 	return false
 }
 
+func (x *Namespace) GetKeepDone() uint32 {
+	if x != nil {
+		return x.KeepDone
+	}
+	return 0
+}
+
+func (x *Namespace) GetKeepDoneMs() int64 {
+	if x != nil {
+		return x.KeepDoneMs
+	}
+	return 0
+}
+
+func (x *Namespace) GetKeepResults() bool {
+	if x != nil {
+		return x.KeepResults
+	}
+	return false
+}
+
 type BoardSettings struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Namespaces      []*Namespace           `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
@@ -6962,7 +7406,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6974,7 +7418,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6987,7 +7431,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -7109,7 +7553,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7565,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7578,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Entry) GetKey() string {
@@ -7281,7 +7725,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7293,7 +7737,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7306,7 +7750,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -7384,7 +7828,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7396,7 +7840,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7409,7 +7853,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Readers) GetRef() string {
@@ -7449,7 +7893,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7461,7 +7905,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7474,7 +7918,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -7545,7 +7989,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7557,7 +8001,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7570,7 +8014,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -7607,7 +8051,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7619,7 +8063,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7632,7 +8076,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Mark) GetRef() string {
@@ -7680,7 +8124,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7692,7 +8136,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7705,7 +8149,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Previous) GetOwner() string {
@@ -7793,13 +8237,21 @@ type Lease struct {
 	Rev            uint64                 `protobuf:"varint,24,opt,name=rev,proto3" json:"rev,omitempty"`            // of the last change that took one
 	First          bool                   `protobuf:"varint,25,opt,name=first,proto3" json:"first,omitempty"`        // the first state of the record: nothing older was ever given up
 	Execution      string                 `protobuf:"bytes,26,opt,name=execution,proto3" json:"execution,omitempty"` // of the last change that took a rev
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Feature level 2.
+	PostedVersion      uint64   `protobuf:"varint,27,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"`                // the version of the key that posted the item: its input
+	PostedPos          uint64   `protobuf:"varint,28,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"`                            // its place in the order of posting
+	Priority           *uint32  `protobuf:"varint,29,opt,name=priority,proto3,oneof" json:"priority,omitempty"`                                         // absent: 5
+	Needs              []string `protobuf:"bytes,30,rep,name=needs,proto3" json:"needs,omitempty"`                                                      // items that must be done first
+	Unmet              uint32   `protobuf:"varint,31,opt,name=unmet,proto3" json:"unmet,omitempty"`                                                     // how many of those are not done; 0 once this item is done
+	Dependents         uint32   `protobuf:"varint,32,opt,name=dependents,proto3" json:"dependents,omitempty"`                                           // unfinished items that need this one
+	ExpectedDependents uint32   `protobuf:"varint,33,opt,name=expected_dependents,json=expectedDependents,proto3" json:"expected_dependents,omitempty"` // items that will need it and are not posted yet
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7811,7 +8263,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7824,7 +8276,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Lease) GetKey() string {
@@ -8009,6 +8461,55 @@ func (x *Lease) GetExecution() string {
 	return ""
 }
 
+func (x *Lease) GetPostedVersion() uint64 {
+	if x != nil {
+		return x.PostedVersion
+	}
+	return 0
+}
+
+func (x *Lease) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
+func (x *Lease) GetPriority() uint32 {
+	if x != nil && x.Priority != nil {
+		return *x.Priority
+	}
+	return 0
+}
+
+func (x *Lease) GetNeeds() []string {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+func (x *Lease) GetUnmet() uint32 {
+	if x != nil {
+		return x.Unmet
+	}
+	return 0
+}
+
+func (x *Lease) GetDependents() uint32 {
+	if x != nil {
+		return x.Dependents
+	}
+	return 0
+}
+
+func (x *Lease) GetExpectedDependents() uint32 {
+	if x != nil {
+		return x.ExpectedDependents
+	}
+	return 0
+}
+
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8024,7 +8525,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8036,7 +8537,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8049,7 +8550,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Ended) GetKey() string {
@@ -8121,7 +8622,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8133,7 +8634,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8146,7 +8647,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Loop) GetId() string {
@@ -8305,7 +8806,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8317,7 +8818,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8330,7 +8831,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -8457,7 +8958,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8469,7 +8970,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8482,7 +8983,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Kept) GetId() string {
@@ -8639,7 +9140,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8651,7 +9152,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8664,7 +9165,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -8865,7 +9366,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8877,7 +9378,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8890,7 +9391,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Node) GetId() string {
@@ -8962,7 +9463,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8974,7 +9475,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8987,7 +9488,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -9045,7 +9546,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9057,7 +9558,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9070,7 +9571,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -9176,7 +9677,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9188,7 +9689,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9201,7 +9702,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -9334,13 +9835,14 @@ type Usage struct {
 	Heard           uint64                 `protobuf:"varint,5,opt,name=heard,proto3" json:"heard,omitempty"` // expired leases whose holder was heard from afterwards
 	FenceRejections uint64                 `protobuf:"varint,6,opt,name=fence_rejections,json=fenceRejections,proto3" json:"fence_rejections,omitempty"`
 	Work            []uint64               `protobuf:"varint,7,rep,packed,name=work,proto3" json:"work,omitempty"` // completions by time from claim to complete: counts of fixed buckets
+	Backlogs        []*Backlog             `protobuf:"bytes,8,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // unfinished lists, oldest first; offset is how far each one got
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9352,7 +9854,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9365,7 +9867,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Usage) GetPattern() string {
@@ -9417,6 +9919,13 @@ func (x *Usage) GetWork() []uint64 {
 	return nil
 }
 
+func (x *Usage) GetBacklogs() []*Backlog {
+	if x != nil {
+		return x.Backlogs
+	}
+	return nil
+}
+
 // NamespaceCounts are kept, not computed.
 type NamespaceCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9426,14 +9935,15 @@ type NamespaceCounts struct {
 	Delayed       uint64                 `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`
 	Parked        uint64                 `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
 	Done          uint64                 `protobuf:"varint,6,opt,name=done,proto3" json:"done,omitempty"`
-	Ready         uint64                 `protobuf:"varint,7,opt,name=ready,proto3" json:"ready,omitempty"` // in the queue
+	Ready         uint64                 `protobuf:"varint,7,opt,name=ready,proto3" json:"ready,omitempty"`     // in the queue
+	Blocked       uint64                 `protobuf:"varint,8,opt,name=blocked,proto3" json:"blocked,omitempty"` // waiting for items that they need
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9445,7 +9955,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9458,7 +9968,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -9506,6 +10016,13 @@ func (x *NamespaceCounts) GetDone() uint64 {
 func (x *NamespaceCounts) GetReady() uint64 {
 	if x != nil {
 		return x.Ready
+	}
+	return 0
+}
+
+func (x *NamespaceCounts) GetBlocked() uint64 {
+	if x != nil {
+		return x.Blocked
 	}
 	return 0
 }
@@ -9559,12 +10076,15 @@ type Result struct {
 	Proposed       Proposed               `protobuf:"varint,68,opt,name=proposed,proto3,enum=raftboard.board.v1.Proposed" json:"proposed,omitempty"` // with unavailable
 	TMs            int64                  `protobuf:"varint,69,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                                 // board time this answer was made at
 	WallMs         int64                  `protobuf:"varint,70,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	InTheWay       []string               `protobuf:"bytes,71,rep,name=in_the_way,json=inTheWay,proto3" json:"in_the_way,omitempty"`        // claim of several keys: all that could not be granted
-	DuplicateOf    string                 `protobuf:"bytes,75,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"` // append: the item that is there already, key@version; nothing was added
-	Merged         bool                   `protobuf:"varint,80,opt,name=merged,proto3" json:"merged,omitempty"`                             // phase.write: others had written other keys since version_read
-	Theirs         []string               `protobuf:"bytes,81,rep,name=theirs,proto3" json:"theirs,omitempty"`                              // keys that others changed since version_read; at most 64
-	Overlap        []string               `protobuf:"bytes,82,rep,name=overlap,proto3" json:"overlap,omitempty"`                            // those that the patch changes too; at most 64
-	Missing        []string               `protobuf:"bytes,83,rep,name=missing,proto3" json:"missing,omitempty"`                            // dependencies, or expected keys, that are not there yet; at most 64
+	InTheWay       []string               `protobuf:"bytes,71,rep,name=in_the_way,json=inTheWay,proto3" json:"in_the_way,omitempty"`               // claim of several keys: all that could not be granted
+	DuplicateOf    string                 `protobuf:"bytes,75,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`        // append: the item that is there already, key@version; nothing was added
+	Merged         bool                   `protobuf:"varint,80,opt,name=merged,proto3" json:"merged,omitempty"`                                    // phase.write: others had written other keys since version_read
+	Theirs         []string               `protobuf:"bytes,81,rep,name=theirs,proto3" json:"theirs,omitempty"`                                     // keys that others changed since version_read; at most 64
+	Overlap        []string               `protobuf:"bytes,82,rep,name=overlap,proto3" json:"overlap,omitempty"`                                   // those that the patch changes too; at most 64
+	Missing        []string               `protobuf:"bytes,83,rep,name=missing,proto3" json:"missing,omitempty"`                                   // dependencies, or expected keys, that are not there yet; at most 64
+	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                       // enqueue, purge
+	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                       // claim: the items that this one needed, with their results
+	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -9572,7 +10092,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9584,7 +10104,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9597,7 +10117,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -9964,11 +10484,194 @@ func (x *Result) GetMissing() []string {
 	return nil
 }
 
+func (x *Result) GetTally() *Tally {
+	if x != nil {
+		return x.Tally
+	}
+	return nil
+}
+
+func (x *Result) GetNeeds() []*Need {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+func (x *Result) GetPostedVersion() uint64 {
+	if x != nil {
+		return x.PostedVersion
+	}
+	return 0
+}
+
 func (x *Result) GetFile() *FileAnswer {
 	if x != nil {
 		return x.File
 	}
 	return nil
+}
+
+// Tally counts what an Enqueue or a Purge did.
+type Tally struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Posted         uint64                 `protobuf:"varint,1,opt,name=posted,proto3" json:"posted,omitempty"`
+	Existing       uint64                 `protobuf:"varint,2,opt,name=existing,proto3" json:"existing,omitempty"`                                   // items that had been posted before
+	Different      uint64                 `protobuf:"varint,3,opt,name=different,proto3" json:"different,omitempty"`                                 // those of them that had been posted with another value
+	FirstDifferent uint64                 `protobuf:"varint,4,opt,name=first_different,json=firstDifferent,proto3" json:"first_different,omitempty"` // the index of the first such item
+	Purged         uint64                 `protobuf:"varint,5,opt,name=purged,proto3" json:"purged,omitempty"`                                       // items
+	PurgedResults  uint64                 `protobuf:"varint,6,opt,name=purged_results,json=purgedResults,proto3" json:"purged_results,omitempty"`    // keys that held results or partial work
+	PurgedBytes    uint64                 `protobuf:"varint,7,opt,name=purged_bytes,json=purgedBytes,proto3" json:"purged_bytes,omitempty"`
+	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"` // items and results that stay because unfinished items need them
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Tally) Reset() {
+	*x = Tally{}
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tally) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tally) ProtoMessage() {}
+
+func (x *Tally) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tally.ProtoReflect.Descriptor instead.
+func (*Tally) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *Tally) GetPosted() uint64 {
+	if x != nil {
+		return x.Posted
+	}
+	return 0
+}
+
+func (x *Tally) GetExisting() uint64 {
+	if x != nil {
+		return x.Existing
+	}
+	return 0
+}
+
+func (x *Tally) GetDifferent() uint64 {
+	if x != nil {
+		return x.Different
+	}
+	return 0
+}
+
+func (x *Tally) GetFirstDifferent() uint64 {
+	if x != nil {
+		return x.FirstDifferent
+	}
+	return 0
+}
+
+func (x *Tally) GetPurged() uint64 {
+	if x != nil {
+		return x.Purged
+	}
+	return 0
+}
+
+func (x *Tally) GetPurgedResults() uint64 {
+	if x != nil {
+		return x.PurgedResults
+	}
+	return 0
+}
+
+func (x *Tally) GetPurgedBytes() uint64 {
+	if x != nil {
+		return x.PurgedBytes
+	}
+	return 0
+}
+
+func (x *Tally) GetNeeded() uint64 {
+	if x != nil {
+		return x.Needed
+	}
+	return 0
+}
+
+// Need is an item that a claimed item needed.
+type Need struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	ResultRef     string                 `protobuf:"bytes,2,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // key@version; "": it has no result
+	Purged        bool                   `protobuf:"varint,3,opt,name=purged,proto3" json:"purged,omitempty"`                       // it was removed before the claimed item was reopened
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Need) Reset() {
+	*x = Need{}
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Need) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Need) ProtoMessage() {}
+
+func (x *Need) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Need.ProtoReflect.Descriptor instead.
+func (*Need) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *Need) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Need) GetResultRef() string {
+	if x != nil {
+		return x.ResultRef
+	}
+	return ""
+}
+
+func (x *Need) GetPurged() bool {
+	if x != nil {
+		return x.Purged
+	}
+	return false
 }
 
 type LoopStatus struct {
@@ -9982,7 +10685,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9994,7 +10697,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10007,7 +10710,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -10045,7 +10748,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10057,7 +10760,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10070,7 +10773,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -10147,7 +10850,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10159,7 +10862,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10172,7 +10875,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *BoardHead) GetName() string {
@@ -10401,7 +11104,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10413,7 +11116,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10426,7 +11129,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Execution) GetId() string {
@@ -10491,7 +11194,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10503,7 +11206,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10516,7 +11219,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -10575,7 +11278,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10587,7 +11290,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10600,7 +11303,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -10749,7 +11452,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10761,7 +11464,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10774,7 +11477,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -10816,7 +11519,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10828,7 +11531,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10841,7 +11544,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -10869,7 +11572,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10881,7 +11584,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10894,7 +11597,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -10960,7 +11663,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10972,7 +11675,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10985,7 +11688,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -11461,7 +12164,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11473,7 +12176,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11486,7 +12189,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Floor) GetKey() string {
@@ -11521,7 +12224,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11533,7 +12236,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11546,7 +12249,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -11604,7 +12307,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xb5#\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xa1$\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -11661,7 +12364,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rforce_release\x18C \x01(\v2 .raftboard.board.v1.ForceReleaseH\x00R\fforceRelease\x124\n" +
 	"\x06unpark\x18D \x01(\v2\x1a.raftboard.board.v1.UnparkH\x00R\x06unpark\x12A\n" +
 	"\vwait_cancel\x18E \x01(\v2\x1e.raftboard.board.v1.WaitCancelH\x00R\n" +
-	"waitCancel\x12D\n" +
+	"waitCancel\x127\n" +
+	"\aenqueue\x18F \x01(\v2\x1b.raftboard.board.v1.EnqueueH\x00R\aenqueue\x121\n" +
+	"\x05purge\x18G \x01(\v2\x19.raftboard.board.v1.PurgeH\x00R\x05purge\x12D\n" +
 	"\fphase_define\x18P \x01(\v2\x1f.raftboard.board.v1.PhaseDefineH\x00R\vphaseDefine\x12>\n" +
 	"\n" +
 	"phase_lock\x18Q \x01(\v2\x1d.raftboard.board.v1.PhaseLockH\x00R\tphaseLock\x12A\n" +
@@ -11917,21 +12622,48 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vresults_key\x18\x04 \x01(\tR\n" +
 	"resultsKey\x12\x14\n" +
 	"\x05cites\x18\x05 \x03(\tR\x05citesB\t\n" +
-	"\a_result\"v\n" +
+	"\a_result\"\x8a\x01\n" +
 	"\x04Fail\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12$\n" +
-	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\"\x1a\n" +
+	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
+	"\x04park\x18\x05 \x01(\bR\x04park\"\x1a\n" +
 	"\x06Reopen\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"8\n" +
 	"\fForceRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x1a\n" +
 	"\x06Unpark\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"D\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\x95\x01\n" +
+	"\aEnqueue\x12.\n" +
+	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
+	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
+	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\"\x86\x02\n" +
+	"\x04Item\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
+	"\bpriority\x18\x03 \x01(\rH\x00R\bpriority\x88\x01\x01\x12\x19\n" +
+	"\bdelay_ms\x18\x04 \x01(\x03R\adelayMs\x12\x14\n" +
+	"\x05needs\x18\x05 \x03(\tR\x05needs\x12/\n" +
+	"\x13expected_dependents\x18\x06 \x01(\rR\x12expectedDependents\x12\x16\n" +
+	"\x06source\x18\a \x01(\tR\x06source\x12\x18\n" +
+	"\asummary\x18\b \x01(\tR\asummary\x12\x14\n" +
+	"\x05cites\x18\t \x03(\tR\x05citesB\v\n" +
+	"\t_priority\"G\n" +
+	"\aBacklog\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\"\xcd\x01\n" +
+	"\x05Purge\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x124\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\"\n" +
+	"\rolder_than_ms\x18\x03 \x01(\x03R\volderThanMs\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\x12\x17\n" +
+	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12!\n" +
+	"\fkeep_results\x18\x06 \x01(\bR\vkeepResults\"D\n" +
 	"\vPhaseDefine\x125\n" +
 	"\x06phases\x18\x01 \x03(\v2\x1d.raftboard.board.v1.PhaseSpecR\x06phases\"\xa8\x01\n" +
 	"\tPhaseSpec\x12\x0e\n" +
@@ -12064,7 +12796,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rresolved_t_ms\x18\x11 \x01(\x03R\vresolvedTMs\x12(\n" +
 	"\x10resolved_wall_ms\x18\x12 \x01(\x03R\x0eresolvedWallMs\x12!\n" +
 	"\fresolved_rev\x18\x13 \x01(\x04R\vresolvedRev\x12\x1c\n" +
-	"\texecution\x18\x15 \x01(\tR\texecution\"\x9e\x02\n" +
+	"\texecution\x18\x15 \x01(\tR\texecution\"\x80\x03\n" +
 	"\tNamespace\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12,\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.ModeR\x04mode\x12\x16\n" +
@@ -12075,7 +12807,11 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fmax_attempts\x18\a \x01(\rR\vmaxAttempts\x12\x16\n" +
 	"\x06unique\x18\n" +
 	" \x01(\bR\x06unique\x12\x19\n" +
-	"\bone_line\x18\v \x01(\bR\aoneLine\"\xaf\x04\n" +
+	"\bone_line\x18\v \x01(\bR\aoneLine\x12\x1b\n" +
+	"\tkeep_done\x18\f \x01(\rR\bkeepDone\x12 \n" +
+	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
+	"keepDoneMs\x12!\n" +
+	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xaf\x04\n" +
 	"\rBoardSettings\x12=\n" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x1d.raftboard.board.v1.NamespaceR\n" +
@@ -12161,7 +12897,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fpartial_refs\x18\x06 \x03(\tR\vpartialRefs\x12\x1c\n" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
-	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\"\xc5\x06\n" +
+	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\"\xb6\b\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -12195,7 +12931,18 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rended_wall_ms\x18\x17 \x01(\x03R\vendedWallMs\x12\x10\n" +
 	"\x03rev\x18\x18 \x01(\x04R\x03rev\x12\x14\n" +
 	"\x05first\x18\x19 \x01(\bR\x05first\x12\x1c\n" +
-	"\texecution\x18\x1a \x01(\tR\texecution\"\xb3\x01\n" +
+	"\texecution\x18\x1a \x01(\tR\texecution\x12%\n" +
+	"\x0eposted_version\x18\x1b \x01(\x04R\rpostedVersion\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\x1c \x01(\x04R\tpostedPos\x12\x1f\n" +
+	"\bpriority\x18\x1d \x01(\rH\x00R\bpriority\x88\x01\x01\x12\x14\n" +
+	"\x05needs\x18\x1e \x03(\tR\x05needs\x12\x14\n" +
+	"\x05unmet\x18\x1f \x01(\rR\x05unmet\x12\x1e\n" +
+	"\n" +
+	"dependents\x18  \x01(\rR\n" +
+	"dependents\x12/\n" +
+	"\x13expected_dependents\x18! \x01(\rR\x12expectedDependentsB\v\n" +
+	"\t_priority\"\xb3\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -12352,7 +13099,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"crossReads\x12#\n" +
 	"\rreads_dropped\x18\x0f \x01(\x04R\freadsDropped\x12%\n" +
 	"\x0ereads_unpaired\x18\x10 \x01(\x04R\rreadsUnpaired\x12\x14\n" +
-	"\x05parks\x18\x11 \x01(\x04R\x05parks\"\xcc\x01\n" +
+	"\x05parks\x18\x11 \x01(\x04R\x05parks\"\x85\x02\n" +
 	"\x05Usage\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1c\n" +
 	"\tconflicts\x18\x02 \x01(\x04R\tconflicts\x12\x1a\n" +
@@ -12360,7 +13107,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bexpiries\x18\x04 \x01(\x04R\bexpiries\x12\x14\n" +
 	"\x05heard\x18\x05 \x01(\x04R\x05heard\x12)\n" +
 	"\x10fence_rejections\x18\x06 \x01(\x04R\x0ffenceRejections\x12\x12\n" +
-	"\x04work\x18\a \x03(\x04R\x04work\"\xb5\x01\n" +
+	"\x04work\x18\a \x03(\x04R\x04work\x127\n" +
+	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"\xcf\x01\n" +
 	"\x0fNamespaceCounts\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x12\n" +
@@ -12368,7 +13116,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\adelayed\x18\x04 \x01(\x04R\adelayed\x12\x16\n" +
 	"\x06parked\x18\x05 \x01(\x04R\x06parked\x12\x12\n" +
 	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x14\n" +
-	"\x05ready\x18\a \x01(\x04R\x05ready\"\xcc\r\n" +
+	"\x05ready\x18\a \x01(\x04R\x05ready\x12\x18\n" +
+	"\ablocked\x18\b \x01(\x04R\ablocked\"\xd4\x0e\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -12431,11 +13180,28 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06merged\x18P \x01(\bR\x06merged\x12\x16\n" +
 	"\x06theirs\x18Q \x03(\tR\x06theirs\x12\x18\n" +
 	"\aoverlap\x18R \x03(\tR\aoverlap\x12\x18\n" +
-	"\amissing\x18S \x03(\tR\amissing\x123\n" +
+	"\amissing\x18S \x03(\tR\amissing\x12/\n" +
+	"\x05tally\x18Z \x01(\v2\x19.raftboard.board.v1.TallyR\x05tally\x12.\n" +
+	"\x05needs\x18[ \x03(\v2\x18.raftboard.board.v1.NeedR\x05needs\x12%\n" +
+	"\x0eposted_version\x18\\ \x01(\x04R\rpostedVersion\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\x83\x01\n" +
+	"_failed_op\"\xfc\x01\n" +
+	"\x05Tally\x12\x16\n" +
+	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
+	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
+	"\tdifferent\x18\x03 \x01(\x04R\tdifferent\x12'\n" +
+	"\x0ffirst_different\x18\x04 \x01(\x04R\x0efirstDifferent\x12\x16\n" +
+	"\x06purged\x18\x05 \x01(\x04R\x06purged\x12%\n" +
+	"\x0epurged_results\x18\x06 \x01(\x04R\rpurgedResults\x12!\n" +
+	"\fpurged_bytes\x18\a \x01(\x04R\vpurgedBytes\x12\x16\n" +
+	"\x06needed\x18\b \x01(\x04R\x06needed\"O\n" +
+	"\x04Need\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
+	"\n" +
+	"result_ref\x18\x02 \x01(\tR\tresultRef\x12\x16\n" +
+	"\x06purged\x18\x03 \x01(\bR\x06purged\"\x83\x01\n" +
 	"\n" +
 	"LoopStatus\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12,\n" +
@@ -12629,7 +13395,16 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fENDED_BY_FORKED\x10\t\x12\x15\n" +
 	"\x11ENDED_BY_RESTORED\x10\n" +
 	"\x12\x16\n" +
-	"\x12ENDED_BY_EXECUTION\x10\v*m\n" +
+	"\x12ENDED_BY_EXECUTION\x10\v*\xb6\x01\n" +
+	"\n" +
+	"ItemStatus\x12\x1b\n" +
+	"\x17ITEM_STATUS_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11ITEM_STATUS_READY\x10\x01\x12\x17\n" +
+	"\x13ITEM_STATUS_DELAYED\x10\x02\x12\x17\n" +
+	"\x13ITEM_STATUS_BLOCKED\x10\x03\x12\x14\n" +
+	"\x10ITEM_STATUS_HELD\x10\x04\x12\x16\n" +
+	"\x12ITEM_STATUS_PARKED\x10\x05\x12\x14\n" +
+	"\x10ITEM_STATUS_DONE\x10\x06*m\n" +
 	"\tLoopState\x12\x1a\n" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
@@ -12807,8 +13582,8 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_board_proto_rawDescData
 }
 
-var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 14)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
+var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -12816,330 +13591,345 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(Mode)(0),                // 3: raftboard.board.v1.Mode
 	(LeaseState)(0),          // 4: raftboard.board.v1.LeaseState
 	(EndedBy)(0),             // 5: raftboard.board.v1.EndedBy
-	(LoopState)(0),           // 6: raftboard.board.v1.LoopState
-	(Kind)(0),                // 7: raftboard.board.v1.Kind
-	(Surface)(0),             // 8: raftboard.board.v1.Surface
-	(Outcome)(0),             // 9: raftboard.board.v1.Outcome
-	(Code)(0),                // 10: raftboard.board.v1.Code
-	(Proposed)(0),            // 11: raftboard.board.v1.Proposed
-	(AuditOperation)(0),      // 12: raftboard.board.v1.AuditOperation
-	(AuditStatus)(0),         // 13: raftboard.board.v1.AuditStatus
-	(*Actor)(nil),            // 14: raftboard.board.v1.Actor
-	(*Credential)(nil),       // 15: raftboard.board.v1.Credential
-	(*Stamp)(nil),            // 16: raftboard.board.v1.Stamp
-	(*Batch)(nil),            // 17: raftboard.board.v1.Batch
-	(*Command)(nil),          // 18: raftboard.board.v1.Command
-	(*Hooked)(nil),           // 19: raftboard.board.v1.Hooked
-	(*Lead)(nil),             // 20: raftboard.board.v1.Lead
-	(*Tick)(nil),             // 21: raftboard.board.v1.Tick
-	(*Level)(nil),            // 22: raftboard.board.v1.Level
-	(*NodePut)(nil),          // 23: raftboard.board.v1.NodePut
-	(*NodeDrop)(nil),         // 24: raftboard.board.v1.NodeDrop
-	(*ClusterSet)(nil),       // 25: raftboard.board.v1.ClusterSet
-	(*CredentialPut)(nil),    // 26: raftboard.board.v1.CredentialPut
-	(*CredentialRevoke)(nil), // 27: raftboard.board.v1.CredentialRevoke
-	(*BoardCreate)(nil),      // 28: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 29: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 30: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 31: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 32: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 33: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 34: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 35: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 36: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 37: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 38: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 39: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 40: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 41: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 42: raftboard.board.v1.Set
-	(*Append)(nil),           // 43: raftboard.board.v1.Append
-	(*Delete)(nil),           // 44: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 45: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 46: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 47: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 48: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 49: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 50: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 51: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 52: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 53: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 54: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 55: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 56: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 57: raftboard.board.v1.Release
-	(*Complete)(nil),         // 58: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 59: raftboard.board.v1.Fail
-	(*Reopen)(nil),           // 60: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 61: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 62: raftboard.board.v1.Unpark
-	(*PhaseDefine)(nil),      // 63: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 64: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 65: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 66: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 67: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 68: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 69: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 70: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 71: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 72: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 73: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 74: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 75: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 76: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 77: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 78: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 79: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 80: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 81: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 82: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 83: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 84: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 85: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 86: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 87: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 88: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 89: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 90: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 91: raftboard.board.v1.Kept
-	(*Event)(nil),            // 92: raftboard.board.v1.Event
-	(*Node)(nil),             // 93: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 94: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 95: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 96: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 97: raftboard.board.v1.Usage
-	(*NamespaceCounts)(nil),  // 98: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 99: raftboard.board.v1.Result
-	(*LoopStatus)(nil),       // 100: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 101: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 102: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 103: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 104: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 105: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 106: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 107: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 108: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 109: raftboard.board.v1.SnapshotRecord
-	(*Floor)(nil),            // 110: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 111: raftboard.board.v1.DigestAt
-	(*Post)(nil),             // 112: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 113: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 114: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 115: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 116: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 117: raftboard.board.v1.PostDigest
-	(*FileView)(nil),         // 118: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 119: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 120: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 121: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 122: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 123: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 124: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 125: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 126: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 127: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 128: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 129: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 130: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 131: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 132: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 133: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 134: raftboard.board.v1.Watermark
-	(*File)(nil),             // 135: raftboard.board.v1.File
-	(*FileChange)(nil),       // 136: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 137: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 138: raftboard.board.v1.Member
+	(ItemStatus)(0),          // 6: raftboard.board.v1.ItemStatus
+	(LoopState)(0),           // 7: raftboard.board.v1.LoopState
+	(Kind)(0),                // 8: raftboard.board.v1.Kind
+	(Surface)(0),             // 9: raftboard.board.v1.Surface
+	(Outcome)(0),             // 10: raftboard.board.v1.Outcome
+	(Code)(0),                // 11: raftboard.board.v1.Code
+	(Proposed)(0),            // 12: raftboard.board.v1.Proposed
+	(AuditOperation)(0),      // 13: raftboard.board.v1.AuditOperation
+	(AuditStatus)(0),         // 14: raftboard.board.v1.AuditStatus
+	(*Actor)(nil),            // 15: raftboard.board.v1.Actor
+	(*Credential)(nil),       // 16: raftboard.board.v1.Credential
+	(*Stamp)(nil),            // 17: raftboard.board.v1.Stamp
+	(*Batch)(nil),            // 18: raftboard.board.v1.Batch
+	(*Command)(nil),          // 19: raftboard.board.v1.Command
+	(*Hooked)(nil),           // 20: raftboard.board.v1.Hooked
+	(*Lead)(nil),             // 21: raftboard.board.v1.Lead
+	(*Tick)(nil),             // 22: raftboard.board.v1.Tick
+	(*Level)(nil),            // 23: raftboard.board.v1.Level
+	(*NodePut)(nil),          // 24: raftboard.board.v1.NodePut
+	(*NodeDrop)(nil),         // 25: raftboard.board.v1.NodeDrop
+	(*ClusterSet)(nil),       // 26: raftboard.board.v1.ClusterSet
+	(*CredentialPut)(nil),    // 27: raftboard.board.v1.CredentialPut
+	(*CredentialRevoke)(nil), // 28: raftboard.board.v1.CredentialRevoke
+	(*BoardCreate)(nil),      // 29: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 30: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 31: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 32: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 33: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 34: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 35: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 36: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 37: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 38: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 39: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 40: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 41: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 42: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 43: raftboard.board.v1.Set
+	(*Append)(nil),           // 44: raftboard.board.v1.Append
+	(*Delete)(nil),           // 45: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 46: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 47: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 48: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 49: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 50: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 51: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 52: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 53: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 54: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 55: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 56: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 57: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 58: raftboard.board.v1.Release
+	(*Complete)(nil),         // 59: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 60: raftboard.board.v1.Fail
+	(*Reopen)(nil),           // 61: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 62: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 63: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 64: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 65: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 66: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 67: raftboard.board.v1.Purge
+	(*PhaseDefine)(nil),      // 68: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 69: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 70: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 71: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 72: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 73: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 74: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 75: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 76: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 77: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 78: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 79: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 80: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 81: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 82: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 83: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 84: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 85: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 86: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 87: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 88: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 89: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 90: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 91: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 92: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 93: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 94: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 95: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 96: raftboard.board.v1.Kept
+	(*Event)(nil),            // 97: raftboard.board.v1.Event
+	(*Node)(nil),             // 98: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 99: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 100: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 101: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 102: raftboard.board.v1.Usage
+	(*NamespaceCounts)(nil),  // 103: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 104: raftboard.board.v1.Result
+	(*Tally)(nil),            // 105: raftboard.board.v1.Tally
+	(*Need)(nil),             // 106: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 107: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 108: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 109: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 110: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 111: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 112: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 113: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 114: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 115: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 116: raftboard.board.v1.SnapshotRecord
+	(*Floor)(nil),            // 117: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 118: raftboard.board.v1.DigestAt
+	(*Post)(nil),             // 119: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 120: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 121: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 122: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 123: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 124: raftboard.board.v1.PostDigest
+	(*FileView)(nil),         // 125: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 126: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 127: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 128: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 129: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 130: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 131: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 132: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 133: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 134: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 135: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 136: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 137: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 138: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 139: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 140: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 141: raftboard.board.v1.Watermark
+	(*File)(nil),             // 142: raftboard.board.v1.File
+	(*FileChange)(nil),       // 143: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 144: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 145: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
 	0,   // 1: raftboard.board.v1.Credential.roles:type_name -> raftboard.board.v1.Role
-	16,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
-	18,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
-	14,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
-	19,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	20,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
-	21,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
-	22,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
-	23,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
-	24,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
-	25,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	28,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	29,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	30,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	31,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	32,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	33,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	34,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	35,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
-	26,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
-	27,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	37,  // 22: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	40,  // 23: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	41,  // 24: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	36,  // 25: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	42,  // 26: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	43,  // 27: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	44,  // 28: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	48,  // 29: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	52,  // 30: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	49,  // 31: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	50,  // 32: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	53,  // 33: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	54,  // 34: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	56,  // 35: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	57,  // 36: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	58,  // 37: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	59,  // 38: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	60,  // 39: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	61,  // 40: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	62,  // 41: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	55,  // 42: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	63,  // 43: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	67,  // 44: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	68,  // 45: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	69,  // 46: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	70,  // 47: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	71,  // 48: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	72,  // 49: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	73,  // 50: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	74,  // 51: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	112, // 52: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	113, // 53: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	114, // 54: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	115, // 55: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	116, // 56: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	117, // 57: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	118, // 58: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	119, // 59: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	120, // 60: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	121, // 61: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	122, // 62: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	123, // 63: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	124, // 64: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	125, // 65: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	126, // 66: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	127, // 67: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	128, // 68: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	129, // 69: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	93,  // 70: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	15,  // 71: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	79,  // 72: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	79,  // 73: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	38,  // 74: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	39,  // 75: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	39,  // 76: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	39,  // 77: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	39,  // 78: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	39,  // 79: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 80: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	39,  // 81: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	42,  // 82: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	43,  // 83: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	44,  // 84: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	53,  // 85: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	57,  // 86: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	58,  // 87: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	59,  // 88: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	70,  // 89: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	112, // 90: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	119, // 91: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	120, // 92: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	121, // 93: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	122, // 94: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	123, // 95: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	124, // 96: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	45,  // 97: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	47,  // 98: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	51,  // 99: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	64,  // 100: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	65,  // 101: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	66,  // 102: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	39,  // 103: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	66,  // 104: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 105: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 106: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	65,  // 107: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	66,  // 108: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 109: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	78,  // 110: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	130, // 111: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	8,   // 112: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	39,  // 113: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	83,  // 114: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	81,  // 115: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 116: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 117: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 118: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	86,  // 119: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	5,   // 120: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	6,   // 121: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	88,  // 122: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	53,  // 123: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	54,  // 124: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	127, // 125: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	9,   // 126: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	10,  // 127: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	7,   // 128: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	8,   // 129: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 130: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	10,  // 131: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	94,  // 132: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	93,  // 133: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	15,  // 134: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	9,   // 135: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	10,  // 136: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	86,  // 137: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	98,  // 138: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	88,  // 139: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	100, // 140: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	99,  // 141: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	11,  // 142: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	131, // 143: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	10,  // 144: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	6,   // 145: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	95,  // 146: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	79,  // 147: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	96,  // 148: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	132, // 149: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	75,  // 150: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	76,  // 151: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	12,  // 152: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	13,  // 153: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	108, // 154: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	102, // 155: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	80,  // 156: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	87,  // 157: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	89,  // 158: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	91,  // 159: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	92,  // 160: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	107, // 161: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	111, // 162: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	106, // 163: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	81,  // 164: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	82,  // 165: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	84,  // 166: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	97,  // 167: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	110, // 168: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	34,  // 169: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	75,  // 170: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	76,  // 171: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	77,  // 172: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	105, // 173: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	104, // 174: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	75,  // 175: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	103, // 176: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	90,  // 177: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	133, // 178: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	134, // 179: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	135, // 180: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	136, // 181: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	137, // 182: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	138, // 183: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	184, // [184:184] is the sub-list for method output_type
-	184, // [184:184] is the sub-list for method input_type
-	184, // [184:184] is the sub-list for extension type_name
-	184, // [184:184] is the sub-list for extension extendee
-	0,   // [0:184] is the sub-list for field type_name
+	17,  // 2: raftboard.board.v1.Batch.stamp:type_name -> raftboard.board.v1.Stamp
+	19,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
+	15,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
+	20,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
+	21,  // 6: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
+	22,  // 7: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
+	23,  // 8: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
+	24,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
+	25,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
+	26,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
+	29,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	30,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	31,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	32,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	33,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	34,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	35,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	36,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	27,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
+	28,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
+	38,  // 22: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	41,  // 23: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	42,  // 24: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	37,  // 25: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	43,  // 26: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	44,  // 27: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	45,  // 28: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	49,  // 29: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	53,  // 30: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	50,  // 31: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	51,  // 32: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	54,  // 33: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	55,  // 34: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	57,  // 35: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	58,  // 36: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	59,  // 37: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	60,  // 38: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 39: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	62,  // 40: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	63,  // 41: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	56,  // 42: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	64,  // 43: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	67,  // 44: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	68,  // 45: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	72,  // 46: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	73,  // 47: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	74,  // 48: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	75,  // 49: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	76,  // 50: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	77,  // 51: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	78,  // 52: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	79,  // 53: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	119, // 54: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	120, // 55: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	121, // 56: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	122, // 57: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	123, // 58: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	124, // 59: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	125, // 60: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	126, // 61: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	127, // 62: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	128, // 63: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	129, // 64: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	130, // 65: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	131, // 66: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	132, // 67: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	133, // 68: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	134, // 69: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	135, // 70: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	136, // 71: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	98,  // 72: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	16,  // 73: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	84,  // 74: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	84,  // 75: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	39,  // 76: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	40,  // 77: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	40,  // 78: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	40,  // 79: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	40,  // 80: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	40,  // 81: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	47,  // 82: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	40,  // 83: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 84: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	44,  // 85: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	45,  // 86: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	54,  // 87: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 88: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	59,  // 89: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	60,  // 90: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	75,  // 91: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	119, // 92: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	126, // 93: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	127, // 94: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	128, // 95: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	129, // 96: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	130, // 97: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	131, // 98: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	46,  // 99: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	48,  // 100: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	52,  // 101: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	65,  // 102: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	66,  // 103: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	4,   // 104: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	69,  // 105: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	70,  // 106: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	71,  // 107: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	40,  // 108: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	71,  // 109: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 110: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 111: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	70,  // 112: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	71,  // 113: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 114: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	83,  // 115: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	137, // 116: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 117: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	40,  // 118: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	88,  // 119: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	86,  // 120: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 121: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 122: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 123: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	91,  // 124: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	5,   // 125: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 126: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	93,  // 127: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	54,  // 128: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	55,  // 129: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	134, // 130: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	10,  // 131: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 132: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 133: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 134: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 135: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 136: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	99,  // 137: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	98,  // 138: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 139: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	66,  // 140: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	10,  // 141: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 142: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	91,  // 143: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	103, // 144: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	93,  // 145: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	107, // 146: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	104, // 147: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 148: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	105, // 149: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	106, // 150: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	138, // 151: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 152: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 153: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	100, // 154: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	84,  // 155: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	101, // 156: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	139, // 157: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	80,  // 158: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	81,  // 159: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 160: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 161: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	115, // 162: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	109, // 163: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	85,  // 164: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	92,  // 165: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	94,  // 166: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	96,  // 167: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	97,  // 168: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	114, // 169: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	118, // 170: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	113, // 171: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	86,  // 172: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	87,  // 173: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	89,  // 174: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	102, // 175: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	117, // 176: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	35,  // 177: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	80,  // 178: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	81,  // 179: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	82,  // 180: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	112, // 181: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	111, // 182: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	80,  // 183: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	110, // 184: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	95,  // 185: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	140, // 186: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	141, // 187: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	142, // 188: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	143, // 189: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	144, // 190: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	145, // 191: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	192, // [192:192] is the sub-list for method output_type
+	192, // [192:192] is the sub-list for method input_type
+	192, // [192:192] is the sub-list for extension type_name
+	192, // [192:192] is the sub-list for extension extendee
+	0,   // [0:192] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -13187,6 +13977,8 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_ForceRelease)(nil),
 		(*Command_Unpark)(nil),
 		(*Command_WaitCancel)(nil),
+		(*Command_Enqueue)(nil),
+		(*Command_Purge)(nil),
 		(*Command_PhaseDefine)(nil),
 		(*Command_PhaseLock)(nil),
 		(*Command_PhaseRenew)(nil),
@@ -13243,12 +14035,14 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[40].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[42].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[44].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[53].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[54].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[56].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[95].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[50].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[57].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[58].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[60].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[63].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[101].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -13284,8 +14078,8 @@ func file_fsm_pb_board_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
-			NumEnums:      14,
-			NumMessages:   98,
+			NumEnums:      15,
+			NumMessages:   104,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -38,6 +38,8 @@ func CloneLease(l *boardpb.Lease) *boardpb.Lease {
 		ResultRef: l.ResultRef, Posted: l.Posted, QueuePos: l.QueuePos, Previous: l.Previous,
 		PartialRefs: l.PartialRefs, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs, Rev: l.Rev,
 		First: l.First, Execution: l.Execution,
+		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
+		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents,
 	}
 }
 
@@ -52,13 +54,13 @@ func cloneCluster(c *boardpb.ClusterRecord) *boardpb.ClusterRecord {
 
 func cloneCounts(c *boardpb.NamespaceCounts) *boardpb.NamespaceCounts {
 	return &boardpb.NamespaceCounts{Pattern: c.Pattern, Entries: c.Entries, Held: c.Held, Delayed: c.Delayed,
-		Parked: c.Parked, Done: c.Done, Ready: c.Ready}
+		Parked: c.Parked, Done: c.Done, Ready: c.Ready, Blocked: c.Blocked}
 }
 
 // CloneUsage shares the list of counts: Worked replaces it.
 func CloneUsage(u *boardpb.Usage) *boardpb.Usage {
 	return &boardpb.Usage{Pattern: u.Pattern, Conflicts: u.Conflicts, Reclaims: u.Reclaims, Expiries: u.Expiries, Heard: u.Heard,
-		FenceRejections: u.FenceRejections, Work: u.Work}
+		FenceRejections: u.FenceRejections, Work: u.Work, Backlogs: u.Backlogs}
 }
 
 // CloneEnded and ClonePrevious copy what loops and leases remember.

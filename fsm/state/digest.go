@@ -59,6 +59,15 @@ func (e *encoder) flag(v bool) {
 	}
 }
 
+// added writes a field that came after feature level 1, at the end of its record. It writes
+// nothing for zero, so records of level 1 keep their digests.
+func (e *encoder) added(field, v uint64) {
+	if v != 0 {
+		e.u64(field)
+		e.u64(v)
+	}
+}
+
 func (e *encoder) ref(r *boardpb.LeaseRef) {
 	e.flag(r != nil)
 	e.str(r.GetKey())
@@ -131,6 +140,18 @@ func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
 	e.u64(v.Rev)
 	e.flag(v.First)
 	e.str(v.Execution)
+	e.added(27, v.PostedVersion)
+	e.added(28, v.PostedPos)
+	if v.Priority != nil {
+		e.added(29, uint64(*v.Priority)+1)
+	}
+	e.added(30, uint64(len(v.Needs)))
+	for _, key := range v.Needs {
+		e.str(key)
+	}
+	e.added(31, uint64(v.Unmet))
+	e.added(32, uint64(v.Dependents))
+	e.added(33, uint64(v.ExpectedDependents))
 	return e.sum()
 }
 
@@ -285,6 +306,10 @@ func (e *encoder) usage(board string, v *boardpb.Usage) Sum {
 	e.str(v.Pattern)
 	e.u64s([]uint64{v.Conflicts, v.Reclaims, v.Expiries, v.Heard, v.FenceRejections})
 	e.u64s(v.Work)
+	e.added(8, uint64(len(v.Backlogs)))
+	for _, b := range v.Backlogs {
+		e.message(b, nil)
+	}
 	return e.sum()
 }
 

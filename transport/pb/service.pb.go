@@ -330,6 +330,8 @@ type ReadRequest struct {
 	//	*ReadRequest_WhoRead
 	//	*ReadRequest_Why
 	//	*ReadRequest_Diff
+	//	*ReadRequest_Queue
+	//	*ReadRequest_Results
 	//	*ReadRequest_Phase
 	//	*ReadRequest_Phases
 	//	*ReadRequest_Conflicts
@@ -588,6 +590,24 @@ func (x *ReadRequest) GetDiff() *DiffQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetQueue() *QueueQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Queue); ok {
+			return x.Queue
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetResults() *ResultsQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Results); ok {
+			return x.Results
+		}
+	}
+	return nil
+}
+
 func (x *ReadRequest) GetPhase() *PhaseQuery {
 	if x != nil {
 		if x, ok := x.Query.(*ReadRequest_Phase); ok {
@@ -800,6 +820,14 @@ type ReadRequest_Diff struct {
 	Diff *DiffQuery `protobuf:"bytes,36,opt,name=diff,proto3,oneof"`
 }
 
+type ReadRequest_Queue struct {
+	Queue *QueueQuery `protobuf:"bytes,37,opt,name=queue,proto3,oneof"`
+}
+
+type ReadRequest_Results struct {
+	Results *ResultsQuery `protobuf:"bytes,38,opt,name=results,proto3,oneof"`
+}
+
 type ReadRequest_Phase struct {
 	Phase *PhaseQuery `protobuf:"bytes,40,opt,name=phase,proto3,oneof"`
 }
@@ -895,6 +923,10 @@ func (*ReadRequest_WhoRead) isReadRequest_Query() {}
 func (*ReadRequest_Why) isReadRequest_Query() {}
 
 func (*ReadRequest_Diff) isReadRequest_Query() {}
+
+func (*ReadRequest_Queue) isReadRequest_Query() {}
+
+func (*ReadRequest_Results) isReadRequest_Query() {}
 
 func (*ReadRequest_Phase) isReadRequest_Query() {}
 
@@ -1368,6 +1400,112 @@ func (x *EventsQuery) GetTo() string {
 	return ""
 }
 
+// QueueQuery asks how many items of a pattern have each status.
+type QueueQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueQuery) Reset() {
+	*x = QueueQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueQuery) ProtoMessage() {}
+
+func (x *QueueQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueQuery.ProtoReflect.Descriptor instead.
+func (*QueueQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *QueueQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+// ResultsQuery asks for the done items of a pattern with their results, in the order of their keys.
+type ResultsQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResultsQuery) Reset() {
+	*x = ResultsQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResultsQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResultsQuery) ProtoMessage() {}
+
+func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResultsQuery.ProtoReflect.Descriptor instead.
+func (*ResultsQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ResultsQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ResultsQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ResultsQuery) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
 type DescribeQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1376,7 +1514,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[10]
+	mi := &file_transport_pb_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1526,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[10]
+	mi := &file_transport_pb_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1539,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{10}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
 }
 
 type StatsQuery struct {
@@ -1412,7 +1550,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[11]
+	mi := &file_transport_pb_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1424,7 +1562,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[11]
+	mi := &file_transport_pb_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1437,7 +1575,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{11}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
 }
 
 type BoardsQuery struct {
@@ -1448,7 +1586,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1460,7 +1598,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1473,7 +1611,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -1489,7 +1627,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1501,7 +1639,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1514,7 +1652,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -1556,7 +1694,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1706,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1719,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -1621,7 +1759,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1771,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +1784,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -1711,7 +1849,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1861,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1874,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -1783,7 +1921,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1933,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1946,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -1827,7 +1965,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1839,7 +1977,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1852,7 +1990,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -1873,7 +2011,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +2023,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +2036,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -1932,7 +2070,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2082,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2095,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -1987,7 +2125,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1999,7 +2137,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2012,7 +2150,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -2055,7 +2193,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2067,7 +2205,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2080,7 +2218,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -2115,7 +2253,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2265,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2278,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -2173,7 +2311,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2185,7 +2323,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2198,7 +2336,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
 }
 
 type ExecutionsAnswer struct {
@@ -2210,7 +2348,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2222,7 +2360,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2235,7 +2373,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -2257,7 +2395,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2407,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2420,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -2334,6 +2472,8 @@ type ReadResponse struct {
 	//	*ReadResponse_WhoRead
 	//	*ReadResponse_Why
 	//	*ReadResponse_Diff
+	//	*ReadResponse_Queue
+	//	*ReadResponse_Results
 	//	*ReadResponse_Phase
 	//	*ReadResponse_Phases
 	//	*ReadResponse_Conflicts
@@ -2357,7 +2497,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2369,7 +2509,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2382,7 +2522,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -2587,6 +2727,24 @@ func (x *ReadResponse) GetDiff() *DiffAnswer {
 	if x != nil {
 		if x, ok := x.Answer.(*ReadResponse_Diff); ok {
 			return x.Diff
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetQueue() *QueueAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Queue); ok {
+			return x.Queue
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetResults() *ResultsAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Results); ok {
+			return x.Results
 		}
 	}
 	return nil
@@ -2804,6 +2962,14 @@ type ReadResponse_Diff struct {
 	Diff *DiffAnswer `protobuf:"bytes,36,opt,name=diff,proto3,oneof"`
 }
 
+type ReadResponse_Queue struct {
+	Queue *QueueAnswer `protobuf:"bytes,37,opt,name=queue,proto3,oneof"`
+}
+
+type ReadResponse_Results struct {
+	Results *ResultsAnswer `protobuf:"bytes,38,opt,name=results,proto3,oneof"`
+}
+
 type ReadResponse_Phase struct {
 	Phase *PhaseAnswer `protobuf:"bytes,40,opt,name=phase,proto3,oneof"`
 }
@@ -2900,6 +3066,10 @@ func (*ReadResponse_Why) isReadResponse_Answer() {}
 
 func (*ReadResponse_Diff) isReadResponse_Answer() {}
 
+func (*ReadResponse_Queue) isReadResponse_Answer() {}
+
+func (*ReadResponse_Results) isReadResponse_Answer() {}
+
 func (*ReadResponse_Phase) isReadResponse_Answer() {}
 
 func (*ReadResponse_Phases) isReadResponse_Answer() {}
@@ -2945,7 +3115,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2957,7 +3127,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2970,7 +3140,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -3020,7 +3190,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3032,7 +3202,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3045,7 +3215,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -3095,7 +3265,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3277,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3120,7 +3290,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListItem) GetKey() string {
@@ -3211,7 +3381,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3223,7 +3393,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3236,7 +3406,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -3272,7 +3442,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3284,7 +3454,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3297,7 +3467,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -3338,7 +3508,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3350,7 +3520,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3363,7 +3533,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -3387,13 +3557,16 @@ type LeaseRow struct {
 	ExpiresTMs       int64                  `protobuf:"varint,3,opt,name=expires_t_ms,json=expiresTMs,proto3" json:"expires_t_ms,omitempty"`
 	ExpiresWallMs    int64                  `protobuf:"varint,4,opt,name=expires_wall_ms,json=expiresWallMs,proto3" json:"expires_wall_ms,omitempty"`
 	MissedKeepalives uint32                 `protobuf:"varint,5,opt,name=missed_keepalives,json=missedKeepalives,proto3" json:"missed_keepalives,omitempty"`
+	Status           pb.ItemStatus          `protobuf:"varint,6,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
+	FreeInMs         int64                  `protobuf:"varint,7,opt,name=free_in_ms,json=freeInMs,proto3" json:"free_in_ms,omitempty"` // until its delay ends
+	BlockedBy        []string               `protobuf:"bytes,8,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // the first three items that it still needs
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3405,7 +3578,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3418,7 +3591,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -3456,6 +3629,255 @@ func (x *LeaseRow) GetMissedKeepalives() uint32 {
 	return 0
 }
 
+func (x *LeaseRow) GetStatus() pb.ItemStatus {
+	if x != nil {
+		return x.Status
+	}
+	return pb.ItemStatus(0)
+}
+
+func (x *LeaseRow) GetFreeInMs() int64 {
+	if x != nil {
+		return x.FreeInMs
+	}
+	return 0
+}
+
+func (x *LeaseRow) GetBlockedBy() []string {
+	if x != nil {
+		return x.BlockedBy
+	}
+	return nil
+}
+
+type QueueAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Counts        *pb.NamespaceCounts    `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"`
+	Stuck         uint64                 `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"`  // blocked items that need a parked one, directly or through others
+	Parked        []*pb.Lease            `protobuf:"bytes,3,rep,name=parked,proto3" json:"parked,omitempty"` // up to 10 parked items that match, or that stuck items need
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueAnswer) Reset() {
+	*x = QueueAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueAnswer) ProtoMessage() {}
+
+func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
+func (*QueueAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *QueueAnswer) GetStuck() uint64 {
+	if x != nil {
+		return x.Stuck
+	}
+	return 0
+}
+
+func (x *QueueAnswer) GetParked() []*pb.Lease {
+	if x != nil {
+		return x.Parked
+	}
+	return nil
+}
+
+type ResultsAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []*ItemResult          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResultsAnswer) Reset() {
+	*x = ResultsAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResultsAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResultsAnswer) ProtoMessage() {}
+
+func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
+func (*ResultsAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *ResultsAnswer) GetItems() []*ItemResult {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *ResultsAnswer) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+type ItemResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Input         []byte                 `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`   // the value that was posted
+	Result        []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // empty: it was completed without one, or result_gone
+	ResultRef     string                 `protobuf:"bytes,4,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`
+	InputGone     bool                   `protobuf:"varint,5,opt,name=input_gone,json=inputGone,proto3" json:"input_gone,omitempty"` // the board no longer has that version
+	ResultGone    bool                   `protobuf:"varint,6,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
+	Worker        string                 `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
+	Attempts      uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	DoneWallMs    int64                  `protobuf:"varint,9,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
+	WorkMs        int64                  `protobuf:"varint,10,opt,name=work_ms,json=workMs,proto3" json:"work_ms,omitempty"` // from the last claim to the completion
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemResult) Reset() {
+	*x = ItemResult{}
+	mi := &file_transport_pb_service_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemResult) ProtoMessage() {}
+
+func (x *ItemResult) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
+func (*ItemResult) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *ItemResult) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ItemResult) GetInput() []byte {
+	if x != nil {
+		return x.Input
+	}
+	return nil
+}
+
+func (x *ItemResult) GetResult() []byte {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *ItemResult) GetResultRef() string {
+	if x != nil {
+		return x.ResultRef
+	}
+	return ""
+}
+
+func (x *ItemResult) GetInputGone() bool {
+	if x != nil {
+		return x.InputGone
+	}
+	return false
+}
+
+func (x *ItemResult) GetResultGone() bool {
+	if x != nil {
+		return x.ResultGone
+	}
+	return false
+}
+
+func (x *ItemResult) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *ItemResult) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *ItemResult) GetDoneWallMs() int64 {
+	if x != nil {
+		return x.DoneWallMs
+	}
+	return 0
+}
+
+func (x *ItemResult) GetWorkMs() int64 {
+	if x != nil {
+		return x.WorkMs
+	}
+	return 0
+}
+
 type EventsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*pb.Event            `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -3468,7 +3890,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3480,7 +3902,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3493,7 +3915,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -3535,7 +3957,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3547,7 +3969,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3560,7 +3982,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -3602,7 +4024,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3614,7 +4036,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3627,7 +4049,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -3712,7 +4134,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3724,7 +4146,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3737,7 +4159,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -3782,7 +4204,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3794,7 +4216,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3807,7 +4229,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -3864,7 +4286,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3876,7 +4298,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3889,7 +4311,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -3930,7 +4352,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3942,7 +4364,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3955,7 +4377,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -3983,13 +4405,14 @@ type BoardRow struct {
 	ClosedRev     uint64                 `protobuf:"varint,7,opt,name=closed_rev,json=closedRev,proto3" json:"closed_rev,omitempty"`
 	OldestRev     uint64                 `protobuf:"varint,8,opt,name=oldest_rev,json=oldestRev,proto3" json:"oldest_rev,omitempty"` // the oldest rev still served
 	OldestWhy     string                 `protobuf:"bytes,9,opt,name=oldest_why,json=oldestWhy,proto3" json:"oldest_why,omitempty"`  // what became of those before; "" if there were none
+	MaxBytes      uint64                 `protobuf:"varint,10,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // the cap on live_bytes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4424,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4437,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BoardRow) GetName() string {
@@ -4080,6 +4503,13 @@ func (x *BoardRow) GetOldestWhy() string {
 	return ""
 }
 
+func (x *BoardRow) GetMaxBytes() uint64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
 type ViewAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"` // "" when there is nothing to show
@@ -4093,7 +4523,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4105,7 +4535,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4118,7 +4548,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -4184,7 +4614,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4196,7 +4626,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4209,7 +4639,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -4353,7 +4783,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4365,7 +4795,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4378,7 +4808,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -4436,7 +4866,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4448,7 +4878,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4461,7 +4891,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -4515,7 +4945,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4957,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4970,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -4602,7 +5032,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4614,7 +5044,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4627,7 +5057,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -4662,7 +5092,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4674,7 +5104,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4687,7 +5117,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -4763,7 +5193,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +5205,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +5218,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -4816,7 +5246,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +5258,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +5271,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -4879,7 +5309,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4891,7 +5321,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4904,7 +5334,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -4945,7 +5375,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5387,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5400,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -4994,7 +5424,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5006,7 +5436,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5019,7 +5449,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -5074,7 +5504,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5086,7 +5516,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5099,7 +5529,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -5127,7 +5557,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5139,7 +5569,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5152,7 +5582,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -5194,7 +5624,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +5636,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +5649,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -5314,7 +5744,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5326,7 +5756,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5339,7 +5769,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 type SessionResponse struct {
@@ -5361,7 +5791,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5373,7 +5803,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5386,7 +5816,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -5476,7 +5906,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5488,7 +5918,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5501,7 +5931,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -5539,7 +5969,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5551,7 +5981,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5564,7 +5994,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -5690,7 +6120,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5702,7 +6132,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5715,7 +6145,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -5839,7 +6269,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5851,7 +6281,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5864,7 +6294,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -5892,7 +6322,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5904,7 +6334,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5917,7 +6347,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -5947,7 +6377,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6389,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6402,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -6012,7 +6442,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6024,7 +6454,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6037,7 +6467,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -6056,7 +6486,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6068,7 +6498,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6081,7 +6511,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -6102,7 +6532,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6114,7 +6544,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6127,7 +6557,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -6160,7 +6590,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6172,7 +6602,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6185,7 +6615,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -6205,7 +6635,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6217,7 +6647,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6230,7 +6660,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -6262,7 +6692,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6274,7 +6704,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6287,7 +6717,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -6361,7 +6791,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6373,7 +6803,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6386,7 +6816,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -6447,7 +6877,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6459,7 +6889,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6472,7 +6902,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -6491,7 +6921,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6933,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6946,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -6535,7 +6965,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6547,7 +6977,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6560,7 +6990,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -6589,7 +7019,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6601,7 +7031,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6614,7 +7044,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -6732,7 +7162,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6744,7 +7174,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6757,7 +7187,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *NodeState) GetId() string {
@@ -6978,7 +7408,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6990,7 +7420,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7003,7 +7433,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 type NodesResponse struct {
@@ -7015,7 +7445,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7027,7 +7457,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7040,7 +7470,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -7059,7 +7489,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7071,7 +7501,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7084,7 +7514,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AddRequest) GetName() string {
@@ -7103,7 +7533,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7115,7 +7545,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7128,7 +7558,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -7147,7 +7577,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7159,7 +7589,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7172,7 +7602,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -7191,7 +7621,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7203,7 +7633,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7216,7 +7646,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -7235,7 +7665,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7247,7 +7677,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7690,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -7279,7 +7709,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7291,7 +7721,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7304,7 +7734,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -7323,7 +7753,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7335,7 +7765,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7348,7 +7778,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -7367,7 +7797,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7379,7 +7809,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7392,7 +7822,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -7411,7 +7841,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7423,7 +7853,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7436,7 +7866,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -7455,7 +7885,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7467,7 +7897,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7480,7 +7910,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -7500,7 +7930,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7512,7 +7942,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7525,7 +7955,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -7552,7 +7982,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7564,7 +7994,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7577,7 +8007,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -7602,7 +8032,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7614,7 +8044,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7627,7 +8057,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 type SnapshotChunk struct {
@@ -7641,7 +8071,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7653,7 +8083,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7666,7 +8096,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -7698,7 +8128,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7710,7 +8140,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7723,7 +8153,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 type MembersResponse struct {
@@ -7740,7 +8170,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7752,7 +8182,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7765,7 +8195,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -7821,7 +8251,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7833,7 +8263,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7846,7 +8276,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -7883,7 +8313,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7895,7 +8325,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7908,7 +8338,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -7963,7 +8393,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7975,7 +8405,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7988,7 +8418,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -8065,7 +8495,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8077,7 +8507,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8090,7 +8520,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -8125,7 +8555,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8137,7 +8567,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8150,7 +8580,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -8186,7 +8616,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8198,7 +8628,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8211,7 +8641,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -8253,7 +8683,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8265,7 +8695,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8278,7 +8708,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -8318,7 +8748,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8330,7 +8760,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8343,7 +8773,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -8401,7 +8831,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8413,7 +8843,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8426,7 +8856,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -8473,7 +8903,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8485,7 +8915,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8498,7 +8928,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -8518,7 +8948,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8530,7 +8960,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8543,7 +8973,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -8569,7 +8999,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8581,7 +9011,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8594,7 +9024,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -8614,7 +9044,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8626,7 +9056,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8639,7 +9069,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -8665,7 +9095,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8677,7 +9107,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8690,7 +9120,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -8711,7 +9141,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +9153,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +9166,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -8768,7 +9198,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8780,7 +9210,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8793,7 +9223,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 type NodeStatusResponse struct {
@@ -8805,7 +9235,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8817,7 +9247,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8830,7 +9260,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -8855,7 +9285,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xc3\x0f\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xad\x10\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -8883,6 +9313,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\bwho_read\x18  \x01(\v2\x1a.raftboard.v1.WhoReadQueryH\x00R\awhoRead\x12*\n" +
 	"\x03why\x18! \x01(\v2\x16.raftboard.v1.WhyQueryH\x00R\x03why\x12-\n" +
 	"\x04diff\x18$ \x01(\v2\x17.raftboard.v1.DiffQueryH\x00R\x04diff\x120\n" +
+	"\x05queue\x18% \x01(\v2\x18.raftboard.v1.QueueQueryH\x00R\x05queue\x126\n" +
+	"\aresults\x18& \x01(\v2\x1a.raftboard.v1.ResultsQueryH\x00R\aresults\x120\n" +
 	"\x05phase\x18( \x01(\v2\x18.raftboard.v1.PhaseQueryH\x00R\x05phase\x123\n" +
 	"\x06phases\x18) \x01(\v2\x19.raftboard.v1.PhasesQueryH\x00R\x06phases\x12<\n" +
 	"\tconflicts\x18, \x01(\v2\x1c.raftboard.v1.ConflictsQueryH\x00R\tconflicts\x123\n" +
@@ -8938,7 +9370,14 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05kinds\x18\x05 \x03(\x0e2\x18.raftboard.board.v1.KindR\x05kinds\x12\x1a\n" +
 	"\bpatterns\x18\x06 \x03(\tR\bpatterns\x12%\n" +
 	"\x0eexclude_author\x18\a \x01(\tR\rexcludeAuthor\x12\x0e\n" +
-	"\x02to\x18\b \x01(\tR\x02to\"\x0f\n" +
+	"\x02to\x18\b \x01(\tR\x02to\"&\n" +
+	"\n" +
+	"QueueQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\"T\n" +
+	"\fResultsQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\x0f\n" +
 	"\rDescribeQuery\"\f\n" +
 	"\n" +
 	"StatsQuery\"\r\n" +
@@ -9002,7 +9441,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xfa\x0f\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xe6\x10\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -9029,6 +9468,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\bwho_read\x18  \x01(\v2\x1b.raftboard.v1.WhoReadAnswerH\x00R\awhoRead\x12+\n" +
 	"\x03why\x18! \x01(\v2\x17.raftboard.v1.WhyAnswerH\x00R\x03why\x12.\n" +
 	"\x04diff\x18$ \x01(\v2\x18.raftboard.v1.DiffAnswerH\x00R\x04diff\x121\n" +
+	"\x05queue\x18% \x01(\v2\x19.raftboard.v1.QueueAnswerH\x00R\x05queue\x127\n" +
+	"\aresults\x18& \x01(\v2\x1b.raftboard.v1.ResultsAnswerH\x00R\aresults\x121\n" +
 	"\x05phase\x18( \x01(\v2\x19.raftboard.v1.PhaseAnswerH\x00R\x05phase\x124\n" +
 	"\x06phases\x18) \x01(\v2\x1a.raftboard.v1.PhasesAnswerH\x00R\x06phases\x12=\n" +
 	"\tconflicts\x18, \x01(\v2\x1d.raftboard.v1.ConflictsAnswerH\x00R\tconflicts\x124\n" +
@@ -9087,14 +9528,43 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"R\n" +
 	"\fLeasesAnswer\x12.\n" +
 	"\x06leases\x18\x01 \x03(\v2\x16.raftboard.v1.LeaseRowR\x06leases\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xd6\x01\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xcb\x02\n" +
 	"\bLeaseRow\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.raftboard.board.v1.LeaseR\x05lease\x12\"\n" +
 	"\rexpires_in_ms\x18\x02 \x01(\x03R\vexpiresInMs\x12 \n" +
 	"\fexpires_t_ms\x18\x03 \x01(\x03R\n" +
 	"expiresTMs\x12&\n" +
 	"\x0fexpires_wall_ms\x18\x04 \x01(\x03R\rexpiresWallMs\x12+\n" +
-	"\x11missed_keepalives\x18\x05 \x01(\rR\x10missedKeepalives\"\x96\x01\n" +
+	"\x11missed_keepalives\x18\x05 \x01(\rR\x10missedKeepalives\x126\n" +
+	"\x06status\x18\x06 \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12\x1c\n" +
+	"\n" +
+	"free_in_ms\x18\a \x01(\x03R\bfreeInMs\x12\x1d\n" +
+	"\n" +
+	"blocked_by\x18\b \x03(\tR\tblockedBy\"\x93\x01\n" +
+	"\vQueueAnswer\x12;\n" +
+	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
+	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
+	"\x06parked\x18\x03 \x03(\v2\x19.raftboard.board.v1.LeaseR\x06parked\"S\n" +
+	"\rResultsAnswer\x12.\n" +
+	"\x05items\x18\x01 \x03(\v2\x18.raftboard.v1.ItemResultR\x05items\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x9a\x02\n" +
+	"\n" +
+	"ItemResult\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05input\x18\x02 \x01(\fR\x05input\x12\x16\n" +
+	"\x06result\x18\x03 \x01(\fR\x06result\x12\x1d\n" +
+	"\n" +
+	"result_ref\x18\x04 \x01(\tR\tresultRef\x12\x1d\n" +
+	"\n" +
+	"input_gone\x18\x05 \x01(\bR\tinputGone\x12\x1f\n" +
+	"\vresult_gone\x18\x06 \x01(\bR\n" +
+	"resultGone\x12\x16\n" +
+	"\x06worker\x18\a \x01(\tR\x06worker\x12\x1a\n" +
+	"\battempts\x18\b \x01(\rR\battempts\x12 \n" +
+	"\fdone_wall_ms\x18\t \x01(\x03R\n" +
+	"doneWallMs\x12\x17\n" +
+	"\awork_ms\x18\n" +
+	" \x01(\x03R\x06workMs\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -9143,7 +9613,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04next\x18\x04 \x01(\tR\x04next\"{\n" +
 	"\fBoardsAnswer\x12.\n" +
 	"\x06boards\x18\x01 \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x12;\n" +
-	"\acluster\x18\x02 \x01(\v2!.raftboard.board.v1.ClusterRecordR\acluster\"\xfe\x01\n" +
+	"\acluster\x18\x02 \x01(\v2!.raftboard.board.v1.ClusterRecordR\acluster\"\x9b\x02\n" +
 	"\bBoardRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12 \n" +
@@ -9157,7 +9627,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"oldest_rev\x18\b \x01(\x04R\toldestRev\x12\x1d\n" +
 	"\n" +
-	"oldest_why\x18\t \x01(\tR\toldestWhy\"\x8e\x01\n" +
+	"oldest_why\x18\t \x01(\tR\toldestWhy\x12\x1b\n" +
+	"\tmax_bytes\x18\n" +
+	" \x01(\x04R\bmaxBytes\"\x8e\x01\n" +
 	"\n" +
 	"ViewAnswer\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
@@ -9565,7 +10037,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -9579,160 +10051,166 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*DumpQuery)(nil),          // 9: raftboard.v1.DumpQuery
 	(*LeasesQuery)(nil),        // 10: raftboard.v1.LeasesQuery
 	(*EventsQuery)(nil),        // 11: raftboard.v1.EventsQuery
-	(*DescribeQuery)(nil),      // 12: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),         // 13: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),        // 14: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),          // 15: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),         // 16: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),       // 17: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),          // 18: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),           // 19: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),       // 20: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),          // 21: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),         // 22: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),     // 23: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),        // 24: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),        // 25: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),    // 26: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),   // 27: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),         // 28: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),       // 29: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),          // 30: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),      // 31: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),           // 32: raftboard.v1.ListItem
-	(*ListAnswer)(nil),         // 33: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),         // 34: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),       // 35: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),           // 36: raftboard.v1.LeaseRow
-	(*EventsAnswer)(nil),       // 37: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),     // 38: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),        // 39: raftboard.v1.StatsAnswer
-	(*SpaceStats)(nil),         // 40: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 41: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 42: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 43: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 44: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 45: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 46: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 47: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 48: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 49: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 50: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 51: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 52: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 53: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 54: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 55: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 56: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 57: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 58: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 59: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 60: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 61: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 62: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 63: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 64: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 65: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 66: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 67: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 68: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 69: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 70: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 71: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 72: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 73: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 74: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 75: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 76: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 77: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 78: raftboard.v1.StatusResponse
-	(*NodeState)(nil),          // 79: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 80: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 81: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 82: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 83: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 84: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 85: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 86: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 87: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 88: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 89: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 90: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 91: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 92: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 93: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 94: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 95: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 96: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 97: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 98: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 99: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 100: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 101: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 102: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 103: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 104: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 105: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 106: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 107: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 108: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 109: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 110: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 111: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 112: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 113: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 114: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 115: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 116: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 117: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 118: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 119: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 120: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 121: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 122: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 123: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 124: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 125: raftboard.v1.PlanQuery
-	(*MembersQuery)(nil),       // 126: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 127: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 128: raftboard.board.v1.Kind
-	(*pb.Execution)(nil),       // 129: raftboard.board.v1.Execution
-	(*pb.Ended)(nil),           // 130: raftboard.board.v1.Ended
-	(*ProjectAnswer)(nil),      // 131: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 132: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 133: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 134: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 135: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 136: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 137: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 138: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 139: raftboard.v1.PlanAnswer
-	(*MembersAnswer)(nil),      // 140: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 141: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 142: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 143: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 144: raftboard.board.v1.Mark
-	(*pb.Event)(nil),           // 145: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 146: raftboard.board.v1.BoardHead
-	(*pb.NamespaceCounts)(nil), // 147: raftboard.board.v1.NamespaceCounts
-	(*pb.Counters)(nil),        // 148: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 149: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 150: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 151: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 152: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 153: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 154: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 155: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 156: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 157: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 158: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 159: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 160: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 161: raftboard.board.v1.Actor
+	(*QueueQuery)(nil),         // 12: raftboard.v1.QueueQuery
+	(*ResultsQuery)(nil),       // 13: raftboard.v1.ResultsQuery
+	(*DescribeQuery)(nil),      // 14: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),         // 15: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),        // 16: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),          // 17: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),         // 18: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),       // 19: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),          // 20: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),           // 21: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),       // 22: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),          // 23: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),         // 24: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),     // 25: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),        // 26: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),        // 27: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),    // 28: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),   // 29: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),         // 30: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),       // 31: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),          // 32: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),      // 33: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),           // 34: raftboard.v1.ListItem
+	(*ListAnswer)(nil),         // 35: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),         // 36: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),       // 37: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),           // 38: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),        // 39: raftboard.v1.QueueAnswer
+	(*ResultsAnswer)(nil),      // 40: raftboard.v1.ResultsAnswer
+	(*ItemResult)(nil),         // 41: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),       // 42: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),     // 43: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),        // 44: raftboard.v1.StatsAnswer
+	(*SpaceStats)(nil),         // 45: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),           // 46: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),         // 47: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),       // 48: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),           // 49: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),         // 50: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),      // 51: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),        // 52: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),           // 53: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),        // 54: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),    // 55: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),       // 56: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),       // 57: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),        // 58: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),      // 59: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),          // 60: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),             // 61: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),          // 62: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),         // 63: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),     // 64: raftboard.v1.SessionRequest
+	(*Cancel)(nil),             // 65: raftboard.v1.Cancel
+	(*SessionResponse)(nil),    // 66: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),            // 67: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),       // 68: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),      // 69: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),     // 70: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),    // 71: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),        // 72: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),        // 73: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),        // 74: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),         // 75: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),           // 76: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),      // 77: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),     // 78: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),       // 79: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),      // 80: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),          // 81: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),      // 82: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),     // 83: raftboard.v1.StatusResponse
+	(*NodeState)(nil),          // 84: raftboard.v1.NodeState
+	(*NodesRequest)(nil),       // 85: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 86: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 87: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 88: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 89: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 90: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 91: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 92: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 93: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 94: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 95: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 96: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 97: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 98: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 99: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 100: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 101: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 102: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 103: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 104: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 105: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 106: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 107: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 108: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 109: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 110: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 111: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 112: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 113: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 114: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 115: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 116: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 117: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 118: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 119: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 120: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 121: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 122: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 123: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 124: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 125: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 126: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 127: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 128: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 129: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 130: raftboard.v1.PlanQuery
+	(*MembersQuery)(nil),       // 131: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 132: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 133: raftboard.board.v1.Kind
+	(*pb.Execution)(nil),       // 134: raftboard.board.v1.Execution
+	(*pb.Ended)(nil),           // 135: raftboard.board.v1.Ended
+	(*ProjectAnswer)(nil),      // 136: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 137: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 138: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 139: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 140: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 141: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 142: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 143: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 144: raftboard.v1.PlanAnswer
+	(*MembersAnswer)(nil),      // 145: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 146: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 147: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 148: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 149: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),         // 150: raftboard.board.v1.ItemStatus
+	(*pb.NamespaceCounts)(nil), // 151: raftboard.board.v1.NamespaceCounts
+	(*pb.Event)(nil),           // 152: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 153: raftboard.board.v1.BoardHead
+	(*pb.Counters)(nil),        // 154: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 155: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),           // 156: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 157: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 158: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 159: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 160: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 161: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 162: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 163: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 164: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 165: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 166: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 167: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	115, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	116, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	120, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	121, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -9741,218 +10219,226 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	9,   // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	10,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	11,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	12,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	13,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	14,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	21,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	15,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	16,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	17,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	20,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	19,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	18,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
-	22,  // 20: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	25,  // 21: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	23,  // 22: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	24,  // 23: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	28,  // 24: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	26,  // 25: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	117, // 26: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	118, // 27: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	119, // 28: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	120, // 29: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	121, // 30: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	122, // 31: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	123, // 32: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	124, // 33: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	125, // 34: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	126, // 35: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	127, // 36: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	128, // 37: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	129, // 38: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	116, // 39: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 40: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	130, // 41: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	30,  // 42: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	31,  // 43: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	33,  // 44: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	34,  // 45: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	35,  // 46: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	37,  // 47: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	38,  // 48: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	39,  // 49: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	43,  // 50: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	58,  // 51: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	45,  // 52: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	47,  // 53: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	46,  // 54: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	54,  // 55: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	55,  // 56: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	42,  // 57: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	49,  // 58: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	52,  // 59: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	50,  // 60: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	51,  // 61: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	53,  // 62: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	27,  // 63: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	131, // 64: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	132, // 65: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	133, // 66: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	134, // 67: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	135, // 68: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	136, // 69: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	137, // 70: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	138, // 71: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	139, // 72: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	140, // 73: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	141, // 74: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	142, // 75: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	143, // 76: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	144, // 77: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	141, // 78: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	144, // 79: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	32,  // 80: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	141, // 81: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	142, // 82: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	144, // 83: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	36,  // 84: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	142, // 85: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	145, // 86: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	146, // 87: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	147, // 88: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	148, // 89: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	147, // 90: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	145, // 91: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	149, // 92: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	40,  // 93: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	150, // 94: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 95: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	141, // 96: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	141, // 97: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	41,  // 98: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	44,  // 99: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	151, // 100: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	144, // 101: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	141, // 102: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	144, // 103: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	48,  // 104: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	57,  // 105: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	141, // 106: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	152, // 107: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	153, // 108: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	154, // 109: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	155, // 110: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	49,  // 111: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	156, // 112: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	57,  // 113: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	56,  // 114: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	157, // 115: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	158, // 116: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	142, // 117: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 118: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 119: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	60,  // 120: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	59,  // 121: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 122: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	29,  // 123: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	62,  // 124: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	61,  // 125: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 126: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	128, // 127: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	67,  // 128: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	141, // 129: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	68,  // 130: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	69,  // 131: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	71,  // 132: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	116, // 133: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	63,  // 134: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	64,  // 135: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	70,  // 136: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	145, // 137: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	141, // 138: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	74,  // 139: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	75,  // 140: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	76,  // 141: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	159, // 142: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	151, // 143: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	79,  // 144: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 145: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	44,  // 146: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	79,  // 147: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 148: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	2,   // 149: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	160, // 150: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	161, // 151: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	160, // 152: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	98,  // 153: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	160, // 154: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 155: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	160, // 156: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	98,  // 157: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	160, // 158: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	160, // 159: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	98,  // 160: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	160, // 161: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	115, // 162: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	105, // 163: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	116, // 164: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 165: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	106, // 166: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	116, // 167: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	79,  // 168: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	59,  // 169: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 170: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 171: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	63,  // 172: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	65,  // 173: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	72,  // 174: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	77,  // 175: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	80,  // 176: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	82,  // 177: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	84,  // 178: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	86,  // 179: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	88,  // 180: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	90,  // 181: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	92,  // 182: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	94,  // 183: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	96,  // 184: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	99,  // 185: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	101, // 186: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	103, // 187: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	105, // 188: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	107, // 189: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	109, // 190: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	113, // 191: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	111, // 192: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	61,  // 193: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 194: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	29,  // 195: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	64,  // 196: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	66,  // 197: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	73,  // 198: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	78,  // 199: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	81,  // 200: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	83,  // 201: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	85,  // 202: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	87,  // 203: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	89,  // 204: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	91,  // 205: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	93,  // 206: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	95,  // 207: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	97,  // 208: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	100, // 209: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	102, // 210: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	104, // 211: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	106, // 212: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	108, // 213: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	110, // 214: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	114, // 215: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	112, // 216: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	193, // [193:217] is the sub-list for method output_type
-	169, // [169:193] is the sub-list for method input_type
-	169, // [169:169] is the sub-list for extension type_name
-	169, // [169:169] is the sub-list for extension extendee
-	0,   // [0:169] is the sub-list for field type_name
+	14,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	15,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	16,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	23,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	17,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	18,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	19,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	22,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	21,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	20,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	12,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
+	13,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
+	24,  // 22: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	27,  // 23: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	25,  // 24: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	26,  // 25: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	30,  // 26: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	28,  // 27: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	122, // 28: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	123, // 29: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	124, // 30: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	125, // 31: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	126, // 32: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	127, // 33: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	128, // 34: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	129, // 35: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	130, // 36: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	131, // 37: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	132, // 38: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	133, // 39: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	134, // 40: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	121, // 41: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 42: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	135, // 43: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	32,  // 44: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	33,  // 45: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	35,  // 46: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	36,  // 47: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	37,  // 48: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	42,  // 49: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	43,  // 50: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	44,  // 51: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	48,  // 52: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	63,  // 53: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	50,  // 54: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	52,  // 55: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	51,  // 56: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	59,  // 57: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	60,  // 58: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	47,  // 59: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	39,  // 60: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	40,  // 61: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	54,  // 62: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	57,  // 63: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	55,  // 64: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	56,  // 65: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	58,  // 66: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	29,  // 67: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	136, // 68: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	137, // 69: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	138, // 70: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	139, // 71: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	140, // 72: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	141, // 73: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	142, // 74: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	143, // 75: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	144, // 76: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	145, // 77: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	146, // 78: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	147, // 79: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	148, // 80: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	149, // 81: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	146, // 82: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	149, // 83: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	34,  // 84: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	146, // 85: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	147, // 86: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	149, // 87: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	38,  // 88: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	147, // 89: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	150, // 90: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	151, // 91: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	147, // 92: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	41,  // 93: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	152, // 94: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	153, // 95: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	151, // 96: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	154, // 97: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	151, // 98: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	152, // 99: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	155, // 100: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	45,  // 101: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	156, // 102: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 103: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	146, // 104: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	146, // 105: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	46,  // 106: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	49,  // 107: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	157, // 108: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	149, // 109: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	146, // 110: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	149, // 111: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	53,  // 112: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	62,  // 113: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	146, // 114: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	158, // 115: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	159, // 116: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	160, // 117: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	161, // 118: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	54,  // 119: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	162, // 120: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	62,  // 121: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	61,  // 122: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	163, // 123: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	164, // 124: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	147, // 125: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 126: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 127: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	65,  // 128: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	64,  // 129: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 130: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	31,  // 131: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	67,  // 132: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	66,  // 133: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 134: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	133, // 135: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	72,  // 136: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	146, // 137: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	73,  // 138: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	74,  // 139: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	76,  // 140: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	121, // 141: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	68,  // 142: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	69,  // 143: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	75,  // 144: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	152, // 145: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	146, // 146: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	79,  // 147: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	80,  // 148: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	81,  // 149: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	165, // 150: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	157, // 151: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	84,  // 152: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 153: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	49,  // 154: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	84,  // 155: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 156: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	2,   // 157: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	166, // 158: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	167, // 159: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	166, // 160: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	103, // 161: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	166, // 162: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 163: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	166, // 164: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	103, // 165: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	166, // 166: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	166, // 167: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	103, // 168: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	166, // 169: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	120, // 170: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	110, // 171: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	121, // 172: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 173: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	111, // 174: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	121, // 175: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	84,  // 176: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	64,  // 177: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 178: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 179: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	68,  // 180: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	70,  // 181: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	77,  // 182: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	82,  // 183: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	85,  // 184: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	87,  // 185: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	89,  // 186: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	91,  // 187: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	93,  // 188: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	95,  // 189: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	97,  // 190: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	99,  // 191: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	101, // 192: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	104, // 193: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	106, // 194: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	108, // 195: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	110, // 196: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	112, // 197: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	114, // 198: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	118, // 199: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	116, // 200: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	66,  // 201: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 202: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	31,  // 203: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	69,  // 204: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	71,  // 205: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	78,  // 206: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	83,  // 207: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	86,  // 208: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	88,  // 209: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	90,  // 210: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	92,  // 211: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	94,  // 212: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	96,  // 213: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	98,  // 214: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	100, // 215: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	102, // 216: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	105, // 217: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	107, // 218: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	109, // 219: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	111, // 220: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	113, // 221: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	115, // 222: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	119, // 223: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	117, // 224: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	201, // [201:225] is the sub-list for method output_type
+	177, // [177:201] is the sub-list for method input_type
+	177, // [177:177] is the sub-list for extension type_name
+	177, // [177:177] is the sub-list for extension extendee
+	0,   // [0:177] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -9979,6 +10465,8 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_WhoRead)(nil),
 		(*ReadRequest_Why)(nil),
 		(*ReadRequest_Diff)(nil),
+		(*ReadRequest_Queue)(nil),
+		(*ReadRequest_Results)(nil),
 		(*ReadRequest_Phase)(nil),
 		(*ReadRequest_Phases)(nil),
 		(*ReadRequest_Conflicts)(nil),
@@ -9997,7 +10485,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Members)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[27].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[29].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -10014,6 +10502,8 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_WhoRead)(nil),
 		(*ReadResponse_Why)(nil),
 		(*ReadResponse_Diff)(nil),
+		(*ReadResponse_Queue)(nil),
+		(*ReadResponse_Results)(nil),
 		(*ReadResponse_Phase)(nil),
 		(*ReadResponse_Phases)(nil),
 		(*ReadResponse_Conflicts)(nil),
@@ -10031,22 +10521,22 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Plan)(nil),
 		(*ReadResponse_Members)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[57].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[62].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[59].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[64].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[61].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[66].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[62].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[67].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -10054,19 +10544,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[76].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[90].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[95].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   113,
+			NumMessages:   118,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
