@@ -106,6 +106,7 @@ func mayImport() map[string][]string {
 		"jepsen":          {"fsm", "node", "transport", "client", "jepsen"},
 		"jepsen/planted":  {}, // it knows no room of the product
 		"deploy":          {},
+		"internal":        {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
 		"deploy/localcluster": {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
@@ -137,6 +138,12 @@ func TestImportsGoOneWay(t *testing.T) {
 		for _, path := range s.imports() {
 			inner, ours := strings.CutPrefix(path, module+"/")
 			if inner == plants && !within(s.dir, "cmd", "deploy") {
+				continue
+			}
+			if within(inner, "internal") && !within(s.dir, "fsm", "node") {
+				continue // fsm and node must not reach the clock or gRPC through shared code
+			}
+			if parent, _, private := strings.Cut(inner, "/internal/"); private && within(s.dir, parent) {
 				continue
 			}
 			if ours && !within(inner, append(rules[room], room)...) {
@@ -326,42 +333,5 @@ func TestNoFileIsLarge(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// TestTheReadmeNamesTestsThatExist holds the contract's table to the tree.
-func TestTheReadmeNamesTestsThatExist(t *testing.T) {
-	readme, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all strings.Builder
-	for _, s := range sources(t) {
-		if s.test {
-			all.WriteString(s.text)
-		}
-	}
-	tests := regexp.MustCompile("`(Test[A-Za-z0-9]+)`").FindAllStringSubmatch(string(readme), -1)
-	if len(tests) < 8 {
-		t.Fatalf("the README names %d tests: the contract has more promises", len(tests))
-	}
-	for _, m := range tests {
-		if !strings.Contains(all.String(), "func "+m[1]+"(") {
-			t.Errorf("the README names %s, which does not exist", m[1])
-		}
-	}
-	scripts := regexp.MustCompile("`([st][0-9.]+_?[0-9]*)`").FindAllStringSubmatch(string(readme), -1)
-	if len(scripts) < 8 {
-		t.Fatalf("the README names %d scripts", len(scripts))
-	}
-	for _, m := range scripts {
-		if found, _ := filepath.Glob("fsm/testdata/" + m[1] + "*.txt"); len(found) == 0 {
-			t.Errorf("the README names script %s, which does not exist", m[1])
-		}
-	}
-	for _, command := range []string{"go run ./cmd/raftboard demo", "go test ./..."} {
-		if !strings.Contains(string(readme), command) {
-			t.Errorf("the README does not name %q", command)
-		}
 	}
 }

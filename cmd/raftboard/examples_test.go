@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// The examples of the client run as the README says, on nodes that are this test binary: a member and the
+// The examples of the client run as docs/go.md says, on nodes that are this test binary: a member and the
 // leader are killed, the result is right, and the closing note tells how the board was used.
 func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 	t.Parallel()

@@ -39,8 +39,8 @@ func TestTranscripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
 			env.Setenv("TMPDIR", env.WorkDir)
-			readme, err := filepath.Abs("../../README.md")
-			env.Setenv("README", readme)
+			repo, err := filepath.Abs("../..")
+			env.Setenv("REPO", repo)
 			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
