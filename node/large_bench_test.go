@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/node"
@@ -53,7 +54,7 @@ func (l *largeNode) start(first bool) {
 	if err != nil {
 		l.b.Fatal(err)
 	}
-	intent := node.NewIntent("large", "large", []*boardpb.Node{{Id: "id-0", Name: "n0", RaftAddr: "n0:1", GrpcAddr: "n0:2", Version: "test", MaxLevel: 1}})
+	intent := node.NewIntent("large", "large", []*boardpb.Node{{Id: "id-0", Name: "n0", RaftAddr: "n0:1", GrpcAddr: "n0:2", Version: "test", MaxLevel: fsm.MaxLevel}})
 	if first {
 		if err := node.Bootstrap("id-0", stores, intent); err != nil {
 			l.b.Fatal(err)

@@ -174,6 +174,7 @@ func (n *Node) ToldRemoved() {
 func (n *Node) housekeep() {
 	every := time.NewTicker(housekeepEach)
 	defer every.Stop()
+	warned := false
 	for {
 		select {
 		case <-n.stop:
@@ -181,6 +182,7 @@ func (n *Node) housekeep() {
 		case <-every.C:
 		}
 		n.checkSpace()
+		warned = warned || n.warnOfLateHold()
 		for range dutiesAtOnce {
 			if _, ready := n.readyTerm(); !ready || n.doubt.Load() != nil {
 				break
@@ -218,11 +220,7 @@ func (n *Node) duty(ctx context.Context, servers []raft.Server) (did bool, err e
 			return true, n.configure(ctx, func() raft.IndexFuture { return n.raft.AddVoter(s.ID, s.Address, 0, dutyTimeout) })
 		}
 	}
-	if level := commonLevel(cluster, servers); level > cluster.GetLevel() {
-		n.log.Info("every node knows a higher feature level", "level", level)
-		return true, n.internal(ctx, &boardpb.Command{Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: level}}})
-	}
-	return false, nil
+	return n.raiseLevel(ctx, servers)
 }
 
 // internal proposes a command of the leader itself.

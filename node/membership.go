@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -45,7 +44,7 @@ func serverOf(servers []raft.Server, id string) (raft.Server, bool) {
 // Self is what this node says of itself.
 func (n *Node) Self() *boardpb.Node {
 	return &boardpb.Node{Id: n.cfg.ID, Name: n.cfg.Name, RaftAddr: n.cfg.RaftAddr, GrpcAddr: n.cfg.GRPCAddr,
-		Version: n.cfg.Version, MaxLevel: fsm.MaxLevel}
+		Version: n.cfg.Version, MaxLevel: n.cfg.MaxLevel}
 }
 
 // Removed tells whether a node was removed from the cluster: it must not be admitted again.
@@ -60,6 +59,11 @@ func (n *Node) AddNode(ctx context.Context, node *boardpb.Node, nonvoter bool) e
 	if node.GetId() == "" || !nodeName.MatchString(node.GetName()) {
 		return refuse(boardpb.Code_CODE_BAD_REQUEST, "", "a node needs an id and a name of a-z 0-9 . _ -, not %q", node.GetName())
 	}
+	unlock, err := n.lockLevel(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	if err := n.admits(node); err != nil {
 		return err
 	}
@@ -85,6 +89,11 @@ func (n *Node) UpdateNode(ctx context.Context, node *boardpb.Node) error {
 	if rec == nil {
 		return refuse(boardpb.Code_CODE_NOT_FOUND, "", "node %s is not a member", node.GetId())
 	}
+	unlock, err := n.lockLevel(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	if err := n.admits(node); err != nil {
 		return err
 	}
@@ -96,8 +105,9 @@ func (n *Node) UpdateNode(ctx context.Context, node *boardpb.Node) error {
 // admits refuses removed ids, names that another node holds, and binaries that are too old.
 func (n *Node) admits(node *boardpb.Node) error {
 	cluster := n.fsm.View().Cluster()
-	if node.MaxLevel < cluster.GetLevel() {
-		return refuse(boardpb.Code_CODE_NOT_ACTIVE, "start it with a newer binary",
+	// A member may report less: its hold came too late, or its binary stops at the entry that raised the level.
+	if node.MaxLevel < cluster.GetLevel() && recordOf(cluster, node.Id) == nil {
+		return refuse(boardpb.Code_CODE_NOT_ACTIVE, "start it with a newer binary, and without --max-feature-level",
 			"the cluster is at feature level %d, node %s knows %d", cluster.GetLevel(), node.Name, node.MaxLevel)
 	}
 	for _, rec := range cluster.GetNodes() {

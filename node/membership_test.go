@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node"
 	"raftboard/node/nodetest"
@@ -200,13 +201,13 @@ func TestP27T78NamesAndIdsThatAreTakenOrRemovedAreRefused(t *testing.T) {
 		gone := c.Members[(leader.Index+1)%3]
 		ctx, cancel := brief()
 		defer cancel()
-		wiped := &boardpb.Node{Id: "fresh", Name: gone.Name, MaxLevel: 1}
+		wiped := &boardpb.Node{Id: "fresh", Name: gone.Name, MaxLevel: fsm.MaxLevel}
 		wantRefusal(t, leader.Node.AddNode(ctx, wiped, false), "held by node "+gone.ID, "node remove "+gone.ID)
 		if err := leader.Node.Remove(ctx, gone.ID); err != nil {
 			t.Fatal(err)
 		}
 		wantRefusal(t, leader.Node.AddNode(ctx, wiped, false), "was removed", "node add "+gone.Name)
-		wantRefusal(t, leader.Node.AddNode(ctx, &boardpb.Node{Id: gone.ID, Name: "other", MaxLevel: 1}, false), "was removed", "empty --data-dir")
+		wantRefusal(t, leader.Node.AddNode(ctx, &boardpb.Node{Id: gone.ID, Name: "other", MaxLevel: fsm.MaxLevel}, false), "was removed", "empty --data-dir")
 		if err := leader.Node.Readmit(ctx, gone.Name); err != nil {
 			t.Fatal(err)
 		}

@@ -62,6 +62,12 @@ type Config struct {
 	Founders     []*boardpb.Node // the members of the cluster's intent, if this node has one
 	Peers        Peers
 	Clock        Clock
+	// MaxLevel is the highest feature level that this node lets the cluster rise to; default, and at
+	// most, fsm.MaxLevel.
+	MaxLevel uint32
+	// PeerLevel asks another member for its MaxLevel before the level rises. If it is nil, the leader
+	// trusts the record of every member that answers its heartbeats.
+	PeerLevel func(ctx context.Context, nodeID string) (uint32, error)
 	// Trace is told what this node applies and Served which claims that waited are over (see
 	// fsm.Options), on the goroutine that applies; Roles is told what it becomes, on a goroutine
 	// of its own. Nil is off and costs nothing. None may block.
@@ -119,6 +125,8 @@ type Node struct {
 	opened   atomic.Bool           // raft is there
 	doubt    atomic.Pointer[error] // set while no majority of voters agrees on a digest
 
+	levelLock chan struct{} // see lockLevel
+
 	failure atomic.Pointer[error]
 	closing atomic.Bool
 	ctx     context.Context // ends with stop
@@ -153,7 +161,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	}
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, clock: newBoardClock(cfg.Clock), queue: newQueue(),
-		suspects: make(chan uint64, 1), lost: make(chan string, 1)}
+		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1)}
 	n.began = n.clock.source.Mono()
 	n.ctx, n.end = context.WithCancel(context.Background())
 	n.stop = n.ctx.Done()
@@ -278,6 +286,9 @@ func (c Config) withDefaults() Config {
 		Lease: pick(c.Timing.Lease, d.Lease), Commit: pick(c.Timing.Commit, d.Commit)}
 	c.SnapshotInterval = pick(c.SnapshotInterval, defaultSnapshotInterval)
 	c.StoreTimeout = pick(c.StoreTimeout, defaultStoreTimeout)
+	if c.MaxLevel == 0 || c.MaxLevel > fsm.MaxLevel {
+		c.MaxLevel = fsm.MaxLevel
+	}
 	if c.MinFree == 0 {
 		c.MinFree = defaultMinFree
 	}

@@ -51,10 +51,8 @@ func (n *Node) refuses(cmd *boardpb.Command) (*boardpb.Result, error) {
 	if err := n.roomToWrite(); err != nil {
 		return nil, err
 	}
-	if level := n.fsm.View().Cluster().GetLevel(); fsm.RequiredLevel(cmd) > level {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(fsm.RequiredLevel(cmd)),
-			Message: "not every node of the cluster knows this operation yet",
-			Hint:    "upgrade all nodes: the feature level rises by itself"}, nil
+	if cluster, needed := n.fsm.View().Cluster(), fsm.RequiredLevel(cmd); needed > cluster.GetLevel() {
+		return belowLevel(cluster, needed), nil
 	}
 	return nil, nil
 }
@@ -391,6 +389,26 @@ func (n *Node) deliver(batch []*proposal, applied *fsm.Applied, err error) {
 	wakeAll(batch)
 }
 
+// encodeLead writes the entry that opens a leadership. In a new cluster the same entry raises the
+// feature level, so that no write of a client runs under older rules.
+func (n *Node) encodeLead(l lead) ([]byte, error) {
+	stamp := &boardpb.Stamp{Term: l.term}
+	open, err := encodeCommand(&boardpb.Command{Actor: board.SystemActor(),
+		Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: n.cfg.ID, Resumed: l.resumed}}})
+	if err != nil {
+		return nil, err
+	}
+	level := n.foundingLevel()
+	if level <= 1 {
+		return encodeBatch(stamp, open)
+	}
+	raise, err := encodeCommand(levelCommand(level))
+	if err != nil {
+		return nil, err
+	}
+	return encodeBatch(stamp, open, raise)
+}
+
 // sendLead opens a leadership, or reopens one after a long stall. It carries no time. When it
 // is applied, board time runs on from the time applied.
 func (p *proposer) sendLead(l lead) {
@@ -405,13 +423,7 @@ func (p *proposer) sendLead(l lead) {
 		p.mu.Unlock()
 		n.queue.poke()
 	}
-	command, err := encodeCommand(&boardpb.Command{Actor: board.SystemActor(),
-		Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: n.cfg.ID, Resumed: l.resumed}}})
-	if err != nil {
-		done(false)
-		return
-	}
-	data, err := encodeBatch(&boardpb.Stamp{Term: l.term}, command)
+	data, err := n.encodeLead(l)
 	if err != nil {
 		done(false)
 		return

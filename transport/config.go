@@ -40,6 +40,10 @@ type Config struct {
 	Nonvoter        bool     // joins without a vote
 	ClusterName     string
 
+	// MaxFeatureLevel keeps the cluster from rising above this feature level, so that its nodes can
+	// return to an older binary. 0 is the highest level that this binary knows.
+	MaxFeatureLevel uint32
+
 	Auth                  string // AuthToken or AuthOff
 	UnsafeNoAuthOnNetwork bool   // with auth off, allow addresses that are not loopback
 
@@ -135,6 +139,9 @@ func (c *Config) Validate() error {
 	case c.BootstrapExpect > 1 && len(c.Join) == 0:
 		return wrong("join", fmt.Sprintf("%d nodes are to found a cluster, and no address of another one is given", c.BootstrapExpect),
 			"give --join with the gRPC addresses of the others")
+	case c.MaxFeatureLevel > fsm.MaxLevel:
+		return wrong("max-feature-level", fmt.Sprintf("this binary knows the feature levels 1 to %d, not %d", fsm.MaxLevel, c.MaxFeatureLevel),
+			"give the level that `raftboard status` shows, or leave the flag out")
 	case c.Nonvoter && c.BootstrapExpect > 0:
 		return wrong("nonvoter", "a founding node has a vote", "leave --bootstrap-expect out to join without one")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node"
 	"raftboard/transport"
@@ -135,7 +136,7 @@ func TestP27NoDoorTakesAnAddressForAnIDThatIsAliveElsewhere(t *testing.T) {
 		leader, victim := c.Leader(), c.Follower()
 		s := clusterStatus(t, c, leader)
 		forged := &boardpb.Node{Id: c.Members[victim].Server.NodeID(), Name: c.Members[victim].Name,
-			RaftAddr: "127.0.9.9:1", GrpcAddr: "127.0.9.9:2", MaxLevel: 1, Version: "test"}
+			RaftAddr: "127.0.9.9:1", GrpcAddr: "127.0.9.9:2", MaxLevel: fsm.MaxLevel, Version: "test"}
 		timing := defaultTiming()
 		for i := range c.Members {
 			peer := wirepb.NewPeerClient(c.Conn("client", i))

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node"
 	"raftboard/transport"
@@ -160,7 +161,7 @@ func TestT78AWipedNodeIsRefusedByItsNameAndTakesItsPlaceOnceTheOldOneIsRemoved(t
 		}
 		// What it is told names the command.
 		_, err := wirepb.NewPeerClient(c.Conn("client", c.Leader())).Join(t.Context(), &wirepb.JoinRequest{
-			Node:   &boardpb.Node{Id: "fresh", Name: name, RaftAddr: "127.0.1.9:1", GrpcAddr: "127.0.1.9:2", MaxLevel: 1},
+			Node:   &boardpb.Node{Id: "fresh", Name: name, RaftAddr: "127.0.1.9:1", GrpcAddr: "127.0.1.9:2", MaxLevel: fsm.MaxLevel},
 			Timing: defaultTiming()})
 		if r := detail(t, err); r.Code != boardpb.Code_CODE_EXISTS || !strings.Contains(r.Hint, "raftboard node remove "+oldID) {
 			t.Errorf("got %v", r)
@@ -275,7 +276,7 @@ func TestP34ANodeWithOtherTimingIsNotLetIn(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		_, err := wirepb.NewPeerClient(c.Conn("client", 0)).Join(t.Context(), &wirepb.JoinRequest{
-			Node:   &boardpb.Node{Id: "fresh", Name: "n9", RaftAddr: "127.0.1.9:1", GrpcAddr: "127.0.1.9:2", MaxLevel: 1},
+			Node:   &boardpb.Node{Id: "fresh", Name: "n9", RaftAddr: "127.0.1.9:1", GrpcAddr: "127.0.1.9:2", MaxLevel: fsm.MaxLevel},
 			Timing: &wirepb.Timing{HeartbeatMs: 2000, ElectionMs: 2000, LeaseMs: 500}})
 		if r := detail(t, err); status.Code(err) != codes.FailedPrecondition || r.Hint == "" {
 			t.Errorf("got %v", err)

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -133,7 +134,7 @@ func (s *Server) listen() error {
 func (s *Server) assemble() (err error) {
 	cfg, identity := &s.cfg, s.dir.Identity()
 	self := &boardpb.Node{
-		Id: identity.NodeID, Name: identity.NodeName, Version: cfg.Version, MaxLevel: fsm.MaxLevel,
+		Id: identity.NodeID, Name: identity.NodeName, Version: cfg.Version, MaxLevel: cmp.Or(cfg.MaxFeatureLevel, fsm.MaxLevel),
 		GrpcAddr: advertised(cfg.AdvertiseGRPC, s.grpcListener), RaftAddr: advertised(cfg.AdvertiseRaft, s.raftListener),
 	}
 	s.wire.named(self.GrpcAddr, self.RaftAddr)
@@ -276,7 +277,7 @@ func (s *Server) openNode() error {
 		Version: s.cfg.Version, GRPCAddr: self.GrpcAddr, RaftAddr: self.RaftAddr,
 		Logger: s.cfg.Logger.Named("node"), Timing: s.cfg.Timing, Founders: intent.Nodes(),
 		SnapshotThreshold: s.cfg.SnapshotThreshold, TrailingLogs: s.cfg.TrailingLogs, SnapshotInterval: s.cfg.SnapshotInterval,
-		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree,
+		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.peerLevel,
 		Peers: askPeers{s.links, s.service.orphan}, Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.held.served, Roles: s.cfg.Roles, Die: s.fail,
 		Applied: s.service.metrics.Applied, Stored: s.service.metrics.Stored, Progress: s.service.reading,
 	}, tr, stores)

@@ -27,7 +27,8 @@ func (a *app) devCommand() *cobra.Command {
 	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
 	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data there")
 	c.Flags().StringVar(&level, "log-level", "error", "trace, debug, info, warn, error")
-	fromEnv(c.Flags(), "grpc-addr", "admin-addr", "data-dir", "log-level")
+	declareMaxFeatureLevel(c.Flags(), &cfg)
+	fromEnv(c.Flags(), "grpc-addr", "admin-addr", "data-dir", "log-level", "max-feature-level")
 	return c
 }
 

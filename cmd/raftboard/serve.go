@@ -85,6 +85,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.StringSliceVar(&cfg.Join, "join", nil, "gRPC addresses of other nodes: host:port or dns:///name:port")
 	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join without a vote")
 	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "shown by status; a node of another name is refused")
+	declareMaxFeatureLevel(fs, cfg)
 	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "token (callers bring a token or a certificate), off (callers state their names)")
 	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "this node's certificate: speak TLS; needs --tls-key, and --tls-ca for whom to believe")
 	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the key of --tls-cert")
@@ -115,6 +116,10 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 		}
 	})
 	fromEnv(fs, all...)
+}
+
+func declareMaxFeatureLevel(fs *pflag.FlagSet, cfg *transport.Config) {
+	fs.Uint32Var(&cfg.MaxFeatureLevel, "max-feature-level", 0, "hold the cluster at this level, so that it can return to an older binary; 0: no hold")
 }
 
 // finish checks what transport does not know and derives what was left out.

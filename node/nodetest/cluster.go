@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/node"
@@ -64,7 +65,7 @@ func (m *Member) Died() error {
 
 func (m *Member) record() *boardpb.Node {
 	return &boardpb.Node{Id: m.ID, Name: m.Name, RaftAddr: m.Name + ":7401", GrpcAddr: m.Name + ":7400",
-		Version: "test", MaxLevel: 1}
+		Version: "test", MaxLevel: fsm.MaxLevel}
 }
 
 // Start bootstraps a cluster and starts its nodes.

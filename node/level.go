@@ -1,0 +1,127 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+)
+
+func levelCommand(level uint32) *boardpb.Command {
+	return &boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: level}}}
+}
+
+// foundingLevel is the feature level that a new cluster starts at: the highest that all founders
+// allow. It is 0 once the cluster has run a command, because the members may have changed since.
+func (n *Node) foundingLevel() uint32 {
+	if n.fsm.View().Cluster().GetLeaderTerm() != 0 || !n.logIsUnused() {
+		return 0
+	}
+	return min(n.cfg.MaxLevel, commonLevel(&boardpb.ClusterRecord{Nodes: n.cfg.Founders}, n.servers()))
+}
+
+// logIsUnused tells whether the log is complete and holds no command that will run. An empty state
+// does not prove that, because a restarted node can be elected before it has replayed its log.
+func (n *Node) logIsUnused() bool {
+	for index := uint64(1); index <= n.raft.LastIndex(); index++ {
+		var entry raft.Log
+		if n.stores.Log.GetLog(index, &entry) != nil {
+			return false
+		}
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		// The state machine skips a batch that was stamped in another term.
+		var batch boardpb.Batch
+		if proto.Unmarshal(entry.Data, &batch) != nil || batch.GetStamp().GetTerm() == entry.Term {
+			return false
+		}
+	}
+	return true
+}
+
+// raiseLevel raises the feature level if every member allows a higher one. The step cannot be undone
+// and a record can be out of date, so every member must also confirm the level now.
+func (n *Node) raiseLevel(ctx context.Context, servers []raft.Server) (raised bool, err error) {
+	cluster := n.fsm.View().Cluster()
+	level := min(n.cfg.MaxLevel, commonLevel(cluster, servers))
+	if level <= cluster.GetLevel() {
+		return false, nil
+	}
+	for _, s := range servers {
+		if err := n.confirmLevel(ctx, s.ID, level); err != nil {
+			return false, fmt.Errorf("node %s does not confirm feature level %d: %w", s.ID, level, err)
+		}
+	}
+	unlock, err := n.lockLevel(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer unlock()
+	if !slices.Equal(servers, n.servers()) || commonLevel(n.fsm.View().Cluster(), servers) < level {
+		return false, nil
+	}
+	n.log.Info("raising the feature level: older binaries can no longer run in this cluster", "feature_level", level)
+	return true, n.internal(ctx, levelCommand(level))
+}
+
+func (n *Node) confirmLevel(ctx context.Context, id raft.ServerID, level uint32) error {
+	if !n.alive(id) {
+		return errors.New("it is unreachable")
+	}
+	if string(id) == n.cfg.ID || n.cfg.PeerLevel == nil {
+		return nil
+	}
+	allowed, err := n.cfg.PeerLevel(ctx, string(id))
+	if err == nil && allowed < level {
+		return fmt.Errorf("it allows level %d", allowed)
+	}
+	return err
+}
+
+// lockLevel keeps the level from rising between the admission of a node and its record.
+func (n *Node) lockLevel(ctx context.Context) (unlock func(), err error) {
+	select {
+	case n.levelLock <- struct{}{}:
+		return func() { <-n.levelLock }, nil
+	case <-ctx.Done():
+		return nil, &NotDone{Why: "another change of the members or the feature level is in progress", Cause: ctx.Err()}
+	}
+}
+
+// belowLevel refuses a command that needs a higher feature level, and names the nodes to upgrade.
+func belowLevel(cluster *boardpb.ClusterRecord, needed uint32) *boardpb.Result {
+	var names []string
+	for _, rec := range cluster.GetNodes() {
+		if !rec.Removed && rec.MaxLevel < needed {
+			names = append(names, rec.Name)
+		}
+	}
+	slices.Sort(names)
+	hint := "the level rises by itself once all nodes are up: check `raftboard status`, then try again"
+	if len(names) > 0 {
+		hint = fmt.Sprintf("restart %s with the new binary and without --max-feature-level; the level then rises by itself",
+			strings.Join(names, ", "))
+	}
+	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(cluster.GetLevel()), Limit: uint64(needed), Hint: hint,
+		Message: fmt.Sprintf("this operation needs feature level %d, and the cluster is at level %d", needed, cluster.GetLevel())}
+}
+
+// warnOfLateHold logs that the cluster is already above Config.MaxLevel, and tells whether it did.
+// The node keeps running, because its binary knows the rules and the cluster needs its vote.
+func (n *Node) warnOfLateHold() bool {
+	level := n.fsm.View().Cluster().GetLevel()
+	if level <= n.cfg.MaxLevel {
+		return false
+	}
+	n.log.Warn("--max-feature-level cannot lower the level that the cluster has reached", "feature_level", level,
+		"max_feature_level", n.cfg.MaxLevel, "hint", "remove the flag; an older binary cannot run on this data")
+	return true
+}
