@@ -19,6 +19,7 @@ import (
 type Lease struct {
 	loop       *Loop
 	id         leaseID
+	claimed    *boardpb.Result // the answer that granted it
 	value      []byte
 	previous   []*boardpb.Previous
 	attempts   uint32
@@ -232,7 +233,7 @@ func (l *Loop) grant(work context.Context, seq uint64, g grant, sentAt time.Time
 		return have
 	}
 	lease := &Lease{
-		loop: l, id: id, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
+		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
 		duration: duration, grantSeq: seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
 		// A lease that was let go and claimed again may not be covered by keepalives.
 		explicit: g.res.Renewed,
