@@ -88,6 +88,8 @@ func (d *recordDecoder) version(b []byte, e *boardpb.Entry) bool {
 			e.Execution, ok = d.name(f.bytes)
 		case f.is(18, protowire.VarintType):
 			e.First = f.number != 0
+		case f.is(19, protowire.VarintType):
+			e.Appended = f.number != 0
 		default:
 			return false
 		}

@@ -83,6 +83,8 @@ func permissions() map[string]string {
 		"cluster_set": "operator", "board_create": "operator", "board_set": "operator", "board_compact": "operator",
 		"board_delete": "operator", "board_close": "operator", "board_fork": "operator", "restore_part": "operator", "board_restore": "operator", "credential_put": "operator", "credential_revoke": "operator", "force_release": "operator",
 		"reopen":       "orchestrator operator",
+		"purge":        "orchestrator operator",
+		"enqueue":      "any",
 		"unpark":       "orchestrator supervisor operator",
 		"phase_define": "orchestrator", "execution_begin": "orchestrator", "phase_lock": "any", "phase_renew": "any", "phase_unlock": "any", "phase_write": "any",
 		"phase_complete": "any", "phase_reopen": "any", "phase_resolve": "any", "phase_settle": "supervisor",

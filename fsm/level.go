@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
@@ -14,6 +15,16 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 		return state.Level2
 	}
 	return 1
+}
+
+// CheckLevel refuses a command that needs more than the cluster's feature level, or returns nil.
+func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
+	if level >= MaxLevel || RequiredLevel(c) <= max(level, 1) {
+		return nil
+	}
+	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(RequiredLevel(c)),
+		Message: fmt.Sprintf("this needs feature level %d, and the cluster is at level %d", RequiredLevel(c), level),
+		Hint:    "upgrade all nodes; raftboard status shows which ones hold the level back"}
 }
 
 func needsLevel2(c *boardpb.Command) bool {

@@ -46,7 +46,7 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 	var r *boardpb.Result
 	if lead := c.GetLead(); lead != nil {
 		r = m.lead(stamp.Term, c, lead) // nothing expires before the new leadership's grace is known
-	} else {
+	} else if r = CheckLevel(c, m.state.Cluster().Level); r == nil {
 		m.expire(c)
 		if c.Board == state.ClusterBoard {
 			r = m.onCluster(c)
@@ -91,6 +91,12 @@ func (m *machine) expire(c *boardpb.Command) {
 			board.ExpireCandidates(x, next.Pattern, candidates)
 		}
 		due = m.expireOn(x, c.Board, due)
+		// Claims that wait are served first, so it may take several items until one is left for this claim.
+		for more := c.GetClaimNext() != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
+			x = s.BeginTxn(c.Board, nil)
+			more = board.FreeCandidate(x, c.GetClaimNext())
+			m.expireOn(x, c.Board, nil)
+		}
 	}
 	for len(due) > 0 {
 		name := due[0].Board
@@ -155,6 +161,9 @@ func (m *machine) onBoard(c *boardpb.Command) *boardpb.Result {
 	}
 	r := m.once(x, c)
 	files.Tell(x, c, r)
+	if s.RetentionDue(c.Board) { // at once, or each completion would need a tick behind it
+		m.expireOn(s.BeginTxn(c.Board, nil), c.Board, []state.Deadline{{Board: c.Board, Kind: state.DeadlineRetention}})
+	}
 	return r
 }
 
@@ -290,6 +299,10 @@ func dispatch(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		return board.Complete(x, o.Complete)
 	case *boardpb.Command_Fail:
 		return board.Fail(x, o.Fail)
+	case *boardpb.Command_Enqueue:
+		return board.Enqueue(x, o.Enqueue)
+	case *boardpb.Command_Purge:
+		return board.Purge(x, o.Purge)
 	case *boardpb.Command_Reopen:
 		return board.Reopen(x, o.Reopen)
 	case *boardpb.Command_Unpark:

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -211,6 +212,10 @@ func query(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, an
 		return dump(b, q.Dump, answer)
 	case *wirepb.ReadRequest_Leases:
 		return leases(b, q.Leases, answer)
+	case *wirepb.ReadRequest_Queue:
+		return readQueue(b, actor, q.Queue, answer)
+	case *wirepb.ReadRequest_Results:
+		return readResults(b, actor, q.Results, answer)
 	case *wirepb.ReadRequest_Events:
 		return events(b, q.Events, answer)
 	case *wirepb.ReadRequest_Describe:
@@ -373,7 +378,7 @@ func leases(b *state.Board, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) 
 	out := make([]*wirepb.LeaseRow, len(rows))
 	for i, row := range rows {
 		out[i] = &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
-			MissedKeepalives: row.Missed}
+			MissedKeepalives: row.Missed, Status: state.Status(row.Lease), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
 		if row.ExpiresT != 0 { // an estimate: only board time decides
 			out[i].ExpiresWallMs = b.Wall() + row.ExpiresIn
 		}
@@ -417,7 +422,8 @@ func boardRows(view *state.View, actor *boardpb.Actor) []*wirepb.BoardRow {
 		b := view.Board(name)
 		head := b.Head()
 		rows = append(rows, &wirepb.BoardRow{Name: name, Rev: b.Rev(), Incarnation: b.Incarnation(), Keys: head.Keys, ClosedRev: head.ClosedRev,
-			LiveBytes: head.LiveBytes, Implicit: b.Implicit(), OldestRev: b.OldestRev(), OldestWhy: board.OldestWhy(b)})
+			LiveBytes: head.LiveBytes, Implicit: b.Implicit(), OldestRev: b.OldestRev(), OldestWhy: board.OldestWhy(b),
+			MaxBytes: cmp.Or(head.Settings.GetMaxBoardBytes(), state.DefaultBoardBytes)})
 	}
 	return rows
 }
@@ -431,7 +437,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump, *wirepb.ReadRequest_View,
 		*wirepb.ReadRequest_Content, *wirepb.ReadRequest_Diff:
 		return boardpb.Surface_SURFACE_KV
-	case *wirepb.ReadRequest_Leases:
+	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Results:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

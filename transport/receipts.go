@@ -187,6 +187,10 @@ func (s *service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 		all = showing(a.History.Entries...)
 	case *wirepb.ReadResponse_Dump:
 		all = showing(a.Dump.Entries...)
+	case *wirepb.ReadResponse_Results:
+		for _, item := range a.Results.Items {
+			all = append(all, showing(b.EntryByRef(item.ResultRef))...)
+		}
 	case *wirepb.ReadResponse_Diff:
 		for _, d := range a.Diff.Items {
 			all = append(all, showing(d.Before, d.After)...)

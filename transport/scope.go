@@ -52,6 +52,10 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(everythingIf(q.Dump.Namespace))
 	case *wirepb.ReadRequest_Leases:
 		return keys(everythingIf(q.Leases.Pattern))
+	case *wirepb.ReadRequest_Queue:
+		return keys(q.Queue.Pattern)
+	case *wirepb.ReadRequest_Results:
+		return keys(q.Results.Pattern)
 	case *wirepb.ReadRequest_Diff:
 		return keys(everythingIf(q.Diff.Pattern))
 	case *wirepb.ReadRequest_View:

@@ -69,6 +69,10 @@ func Check(c *boardpb.Command) *boardpb.Result {
 		return firstBad(r, checkText("reason", o.Invalidate.Reason, state.MaxText))
 	case *boardpb.Command_Receipts:
 		return checkReceipts(o.Receipts)
+	case *boardpb.Command_Enqueue:
+		return checkEnqueue(o.Enqueue)
+	case *boardpb.Command_Purge:
+		return checkPurge(o.Purge)
 	case *boardpb.Command_Reopen:
 		return checkKey(o.Reopen.Key)
 	case *boardpb.Command_Unpark:

@@ -207,6 +207,10 @@ func reachOf(c *boardpb.Command) Reach {
 		return keys()
 	case *boardpb.Command_ClaimNext:
 		return keys(o.ClaimNext.Pattern)
+	case *boardpb.Command_Enqueue:
+		return keys(enqueueKeys(o.Enqueue)...)
+	case *boardpb.Command_Purge: // results may be under any key
+		return Reach{Board: c.Board, Keys: []string{o.Purge.Pattern}, Whole: !o.Purge.KeepResults}
 	case *boardpb.Command_Txn:
 		return reachOfTxn(c, o.Txn)
 	}

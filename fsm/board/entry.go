@@ -186,6 +186,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	}
 	cur := x.Entry(w.key)
 	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Cites: cites}
+	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2)
 	need := state.EntryBytes(e) + uint64(len(state.Principal(x.Command().Actor)))
 	if space.Mode == boardpb.Mode_MODE_LEASED && x.Lease(w.key) == nil {
 		need += state.LeaseBytes
@@ -193,12 +194,12 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	fits := x.MakeRoom(w.key, need) || w.always && inReserve(x, need)
 	// A full board takes a write that does not grow it: the version it replaces goes.
 	replaces := !fits && !w.append && live(cur) && len(w.value) <= len(cur.Value) && len(w.source) <= len(cur.Source) &&
-		len(w.summary) <= len(cur.Summary) && len(cites) <= len(cur.Cites)
+		len(w.summary) <= len(cur.Summary) && len(cites) <= len(cur.Cites) && !x.Key(w.key).HasAppended()
 	if !fits && !replaces {
 		return fullBoard(x, w.key, need)
 	}
 	if w.forClaim != nil {
-		e.Late = addPartial(x, w.forClaim, refOf(w.key, x.NextVersion(w.key)))
+		e.Late = addPartial(x, w.forClaim, w.key)
 	}
 	x.PutEntry(e, space.Mode == boardpb.Mode_MODE_APPEND)
 	if replaces {
@@ -307,9 +308,13 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 	case !live(cur):
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key, Version: cur.GetVersion()}
 	}
+	if r := checkNotNeeded(x, o.Key); r != nil {
+		return r
+	}
+	hasItems := space.Mode == boardpb.Mode_MODE_APPEND || x.Key(o.Key).HasAppended()
 	e := &boardpb.Entry{Key: o.Key, Deleted: true, Generation: o.Generation}
 	x.PutEntry(e, false)
-	if space.Mode == boardpb.Mode_MODE_APPEND {
+	if hasItems {
 		x.KeepOnlyNewest(o.Key) // its items have no other end
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {

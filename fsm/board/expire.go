@@ -22,6 +22,8 @@ func Expire(x *state.Txn, kind state.DeadlineKind, id string) {
 		expireParts(x)
 	case state.DeadlineWait:
 		expireWait(x, id)
+	case state.DeadlineRetention:
+		RemoveExpired(x)
 	}
 }
 
@@ -151,6 +153,10 @@ func names(c *boardpb.Command) (keys, loops []string) {
 	switch o := c.Op.(type) {
 	case *boardpb.Command_Heartbeat:
 		keys = append(keys, o.Heartbeat.Key)
+	case *boardpb.Command_Enqueue:
+		for _, item := range o.Enqueue.Items {
+			keys = append(keys, item.GetKey())
+		}
 	case *boardpb.Command_Reopen:
 		keys = append(keys, o.Reopen.Key)
 	case *boardpb.Command_Unpark:

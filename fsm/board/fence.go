@@ -73,6 +73,7 @@ func fence(x *state.Txn, key string, generation uint64) (*boardpb.Lease, *boardp
 		if l != nil {
 			r.Holder = l.Owner
 		}
+		describeLostLease(x, r)
 		return nil, r
 	}
 	switch {
@@ -129,7 +130,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	switch {
 	case x.Entry(l.Key).GetDeleted():
 		next.Attempts = 0 // the item is gone: what is posted under its key next is new work
-	case to == free && exhausted(x, l, cause):
+	case to == parked, to == free && exhausted(x, l, cause):
 		next.State, next.Reason = parked, parkReason(l, cause, reason)
 		x.Counters().Parks++
 	}
@@ -137,9 +138,9 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	next.FreeTMs, next.LetGo = 0, false
 	next.Previous = append([]*boardpb.Previous{{
 		Owner: l.Owner, Loop: l.Loop, Generation: l.Generation, EndedBy: cause, Reason: reason,
-		PartialRefs: l.PartialRefs, EndedTMs: x.T(), EndedWallMs: x.Wall(),
+		PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted, EndedTMs: x.T(), EndedWallMs: x.Wall(),
 	}}, l.Previous[:min(len(l.Previous), state.MaxPrevious-1)]...)
-	next.PartialRefs = nil
+	next.PartialRefs, next.PartialOmitted = nil, 0
 	if e := x.Entry(l.Key); planted.Bug("M31") && e.GetDeleted() { // the bug: with the item goes its number
 		next.Generation = 0
 	}
@@ -203,35 +204,12 @@ func tell(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) {
 	loop.Untold = append(slices.Clone(loop.Untold), &boardpb.Ended{
 		Key: l.Key, Generation: l.Generation, Cause: cause, TMs: x.T(), WallMs: x.Wall(),
 	})
-	if n := len(loop.Untold); n > state.MaxUntold {
-		loop.Untold = loop.Untold[n-state.MaxUntold:]
+	most := state.MaxUntold
+	if x.AtLevel(state.Level2) {
+		most = state.MaxLeases // a loop may lose all its leases at once, and must hear of each
 	}
+	loop.Untold = loop.Untold[max(0, len(loop.Untold)-most):]
 	x.PutLoop(loop)
-}
-
-// addPartial notes what a worker stored under a claim, live or ended (SPEC LS-11), and
-// tells whether the claim had ended.
-func addPartial(x *state.Txn, ref *boardpb.LeaseRef, stored string) (late bool) {
-	l := x.Lease(ref.Key)
-	if l.State == held && l.Generation == ref.Generation {
-		if len(l.PartialRefs) < state.MaxPartialRefs {
-			next := state.CloneLease(l)
-			next.PartialRefs, next.Rev = append(slices.Clone(l.PartialRefs), stored), x.Rev()
-			x.PutLease(next)
-		}
-		return false
-	}
-	for i, p := range l.Previous {
-		if p.Generation != ref.Generation || len(p.PartialRefs) >= state.MaxPartialRefs {
-			continue
-		}
-		next := state.CloneLease(l)
-		next.Previous, next.Rev = slices.Clone(l.Previous), x.Rev()
-		next.Previous[i] = state.ClonePrevious(p)
-		next.Previous[i].PartialRefs = append(slices.Clone(p.PartialRefs), stored)
-		x.PutLease(next)
-	}
-	return true
 }
 
 // checkPartial refuses a for_claim that names a grant the caller never had.

@@ -34,6 +34,7 @@ func BoardFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 		return compactedAt(rev, lack)
 	}
 	x := s.BeginTxn(o.Name, c)
+	x.RecountNeeds()
 	held, _, _ := x.Unfinished()
 	for _, key := range held {
 		endLease(x, x.Lease(key), free, boardpb.EndedBy_ENDED_BY_FORKED, "")

@@ -171,6 +171,9 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	}
 	k.Numbers = append(k.Numbers, placesOf(c.GetClaim().GetKeys(), r.InTheWay)...)
 	k.Numbers = append(k.Numbers, r.File.GetNumbers()...)
+	for _, n := range tallyFields(r.Tally) {
+		k.Numbers = append(k.Numbers, *n)
+	}
 	k.Flags = flag(r.Renewed, keptRenewed) | flag(r.Late, keptLate) | flag(r.Merged, keptMerged) |
 		flag(r.DuplicateOf != "", keptDuplicate)
 	switch {
@@ -239,7 +242,7 @@ func Touch(x *state.Txn, r *boardpb.Result) {
 		return
 	}
 	next := raiseFloor(x, l, c.Floor)
-	r.Ended = append(r.Ended, next.Untold...)
+	r.Ended = append(r.Ended, tellEndings(x, next)...)
 	if l.State == ended { // its window still answers repeats (F-7), and no command revives it
 		x.PutLoop(next)
 		return
@@ -254,17 +257,13 @@ func Touch(x *state.Txn, r *boardpb.Result) {
 	x.PutLoop(next)
 }
 
-// markTold notes which answer told an ending first. A holder who hears of an expiry was
-// alive: the lease was too short for the work, and the worker did not die.
+// markTold notes which answer told an ending first.
 func markTold(x *state.Txn, l *boardpb.Loop, seq uint64) {
 	told := make([]*boardpb.Ended, len(l.Untold))
 	for i, e := range l.Untold {
 		told[i] = e
 		if e.ToldSeq == 0 {
-			if e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED {
-				x.Counters().LateRenewals++
-				x.Use(e.Key, func(u *boardpb.Usage) { u.Heard++ })
-			}
+			countHeard(x, e)
 			told[i] = state.CloneEnded(e)
 			told[i].ToldSeq = seq
 		}

@@ -59,20 +59,24 @@ func inTheWay(x *state.Txn, o *boardpb.Claim) (first *boardpb.Result) {
 func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	l := x.Lease(key)
 	me := callerOf(x)
-	switch l.GetState() {
-	case held:
+	switch state.Status(l) {
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		if me.holds(l) || takeover && l.Owner == me.principal {
 			return nil
 		}
 		return heldBy(x, l)
-	case done:
+	case boardpb.ItemStatus_ITEM_STATUS_DONE:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_DONE, Key: key, Holder: l.Owner, Generation: l.Generation, ResultRef: l.ResultRef}
-	case parked:
+	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldParked, Reason: l.Reason}
-	}
-	if l != nil && l.FreeTMs > 0 && !x.Passed(l.FreeTMs) {
-		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation,
-			RetryAfterMs: x.When(l.FreeTMs) - x.T(), Reason: l.Reason}
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
+			Got: uint64(l.Unmet), Missing: unmetNeeds(x, l, namedInText)}
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		if !x.Passed(l.FreeTMs) { // a waiting claim may be served before the delay's own deadline has its turn
+			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation,
+				RetryAfterMs: x.When(l.FreeTMs) - x.T(), Reason: l.Reason}
+		}
 	}
 	return nil
 }
@@ -170,6 +174,7 @@ func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Previous: l.Previous}
 	if e := x.Entry(l.Key); live(e) {
 		describe(r, e)
+		describeInputs(x, r, l)
 	}
 	return r
 }
@@ -206,7 +211,7 @@ func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
 	}
 	next := renew(x, l, o.ExtendMs)
 	r = granted(x, next)
-	r.Value, r.Author, r.AuthorWallMs, r.Previous = nil, "", 0, nil // the caller has them
+	r.Value, r.Author, r.AuthorWallMs, r.Previous, r.Needs = nil, "", 0, nil, nil // the caller has them
 	return r
 }
 
@@ -299,7 +304,11 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_FAILED, o.Reason)
+	to := free
+	if o.Park && !x.Entry(o.Key).GetDeleted() {
+		to = parked
+	}
+	l = endLease(x, l, to, boardpb.EndedBy_ENDED_BY_FAILED, o.Reason)
 	if o.RetryAfterMs > 0 && l.State == free {
 		next := state.CloneLease(l)
 		next.FreeTMs = x.T() + o.RetryAfterMs

@@ -242,5 +242,16 @@ func EndedFor(b *state.Board, loop, principal string) []*boardpb.Ended {
 	if l == nil || l.Principal != principal {
 		return nil
 	}
-	return l.Untold
+	return notToldYet(l.Untold)
 }
+
+// FreeIn is the board time until the delay of an item ends, or 0 if it has none.
+func FreeIn(b *state.Board, l *boardpb.Lease) int64 {
+	if l.State != free || l.FreeTMs == 0 {
+		return 0
+	}
+	return max(1, b.When(l.FreeTMs)-b.T())
+}
+
+// BlockedBy names the first few prerequisites that an item still waits for.
+func BlockedBy(b *state.Board, l *boardpb.Lease) []string { return unmetNeeds(b, l, whyWaiting) }

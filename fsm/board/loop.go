@@ -27,7 +27,11 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 		}
 	}
 	if n := x.LoopCount(); n >= state.MaxLoops {
-		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LOOPS, Got: uint64(n), Limit: state.MaxLoops}
+		oldest := x.OldestEndedLoop()
+		if oldest == "" || !x.AtLevel(state.Level2) {
+			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LOOPS, Got: uint64(n), Limit: state.MaxLoops}
+		}
+		x.DropLoop(oldest) // a late retry under it is refused as not found, and never runs twice
 	}
 	if o.ParentLoop != "" {
 		switch parent := x.Loop(o.ParentLoop); {

@@ -44,7 +44,7 @@ func permit(c *boardpb.Command) (missing string) {
 			return "supervisor"
 		}
 		return ""
-	case *boardpb.Command_Reopen:
+	case *boardpb.Command_Reopen, *boardpb.Command_Purge:
 		if !orchestrates(a) && !state.HasRole(a, boardpb.Role_ROLE_OPERATOR) {
 			return "orchestrator"
 		}

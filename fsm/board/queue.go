@@ -1,35 +1,87 @@
 package board
 
 import (
+	"slices"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
-// nextNow grants the first matching item of the queue, in the order in which items
-// became claimable (SPEC LS-15): picking and granting are one operation.
+// nextNow grants the most urgent ready item of a pattern: picking and granting are one operation.
 func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 	p, _ := state.ParsePattern(o.Pattern) // checked before
-	spaces, r := leasedSpaces(x, o.Pattern)
+	spaces, r := leasedSpaces(x.Schema(), p)
 	if r != nil {
 		return r
 	}
+	if !x.AtLevel(state.Level2) {
+		return scanNext(x, o, p, spaces)
+	}
+	if l := firstReady(x, p, spaces, o.After); l != nil {
+		return grant(x, x.Space(l.Key), l.Key, l, o.DurationMs)
+	}
+	return nothing(x, p, spaces, 0)
+}
+
+// firstReady is the item that a claim of the pattern gets, or nil. What the Txn staged does not show.
+func firstReady(x *state.Txn, p state.Pattern, spaces []*state.Space, after uint64) (first *boardpb.Lease) {
+	if !coversAll(p, spaces) {
+		key, _ := x.FirstMatching(p, after)
+		return x.LeaseBefore(key)
+	}
+	for _, space := range spaces {
+		_, key := x.NextQueued(space, after)
+		if l := x.LeaseBefore(key); l != nil && (first == nil || state.CompareQueued(l, first) < 0) {
+			first = l
+		}
+	}
+	return first
+}
+
+// coversAll tells whether the queues and counts of the namespaces are those of the pattern.
+func coversAll(p state.Pattern, spaces []*state.Space) bool {
+	return !slices.ContainsFunc(spaces, func(s *state.Space) bool { return !p.Covers(s.Pattern) })
+}
+
+// FreeCandidate helps a claim_next that would find nothing because more leases and delays are due than
+// one entry ends. It ends those of the pattern until one item is ready, and tells whether one is.
+func FreeCandidate(x *state.Txn, o *boardpb.ClaimNext) (freed bool) {
+	p, why := state.ParsePattern(o.Pattern)
+	if why != "" {
+		return false
+	}
+	if spaces, r := leasedSpaces(x.Schema(), p); r != nil || firstReady(x, p, spaces, 0) != nil {
+		return false
+	}
+	x.DueItems(func(d state.Deadline) bool {
+		if p.Match(d.ID) {
+			endIfDue(x, d.ID)
+			endDelay(x, d.ID)
+			freed = state.Status(x.Lease(d.ID)) == boardpb.ItemStatus_ITEM_STATUS_READY
+		}
+		return !freed
+	})
+	return freed
+}
+
+// scanNext is the rule of feature level 1: it looks at ClaimScan items, and says where to go on.
+func scanNext(x *state.Txn, o *boardpb.ClaimNext, p state.Pattern, spaces []*state.Space) *boardpb.Result {
 	q := newQueue(x, spaces, o.After)
 	for range state.ClaimScan {
 		space, key := q.pop()
 		if key == "" {
-			return nothing(x, o.Pattern, spaces, 0) // the whole queue was seen
+			return nothing(x, p, spaces, 0) // the whole queue was seen
 		}
 		if p.Match(key) {
 			return grant(x, space, key, x.Lease(key), o.DurationMs)
 		}
 	}
-	return nothing(x, o.Pattern, spaces, q.at)
+	return nothing(x, p, spaces, q.at)
 }
 
 // leasedSpaces are the leased namespaces that a pattern meets, or the refusal.
-func leasedSpaces(x *state.Txn, pattern string) (spaces []*state.Space, r *boardpb.Result) {
-	p, _ := state.ParsePattern(pattern)
-	met := x.Schema().Meets(p)
+func leasedSpaces(schema *state.Schema, p state.Pattern) (spaces []*state.Space, r *boardpb.Result) {
+	pattern, met := p.String(), schema.Meets(p)
 	for _, s := range met {
 		if s.Mode == boardpb.Mode_MODE_LEASED {
 			spaces = append(spaces, s)
@@ -44,10 +96,16 @@ func leasedSpaces(x *state.Txn, pattern string) (spaces []*state.Space, r *board
 	return spaces, nil
 }
 
-func nothing(x *state.Txn, pattern string, spaces []*state.Space, next uint64) *boardpb.Result {
+func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) *boardpb.Result {
+	pattern := p.String()
 	counts := &boardpb.NamespaceCounts{Pattern: pattern}
-	for _, space := range spaces {
-		addCounts(counts, x.Counts(space))
+	if x.AtLevel(state.Level2) && !coversAll(p, spaces) {
+		_, matching := x.FirstMatching(p, 0)
+		addCounts(counts, matching)
+	} else {
+		for _, space := range spaces {
+			addCounts(counts, x.Counts(space))
+		}
 	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next}
 }
@@ -94,4 +152,5 @@ func addCounts(sum, c *boardpb.NamespaceCounts) {
 	sum.Parked += c.Parked
 	sum.Done += c.Done
 	sum.Ready += c.Ready
+	sum.Blocked += c.Blocked
 }

@@ -48,6 +48,7 @@ func recallOp(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Resu
 	if !ok {
 		named := numbersNamed(c, r)
 		r.YourVersion, r.YourGeneration = named.version, named.generation
+		describeLostLease(x, r)
 	}
 	switch c.Op.(type) {
 	case *boardpb.Command_PhaseLock, *boardpb.Command_PhaseRenew:
@@ -86,6 +87,10 @@ func recallOp(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Resu
 		*boardpb.Command_BoardSet:
 		recallBoard(c, k, r)
 		return
+	case *boardpb.Command_Enqueue, *boardpb.Command_Purge:
+		if ok {
+			r.Tally = recallTally(k.Numbers)
+		}
 	case *boardpb.Command_ForceRelease:
 		r.Holder = k.Who
 	case *boardpb.Command_Fail:
@@ -155,6 +160,9 @@ func recallOutcome(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		r.RetryAfterMs, r.ExpiresTMs, r.ExpiresInMs = max(0, k.ExpiresTMs-x.T()), 0, 0
 		r.Reason = x.Lease(r.Key).GetReason()
+		if r.Field == fieldBlocked {
+			r.Missing = unmetNeeds(x, x.Lease(r.Key), namedInText)
+		}
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
 		r.Next, r.Limit, r.Holder = r.Limit, 0, k.Who
 	case boardpb.Outcome_OUTCOME_PENDING:
@@ -248,6 +256,7 @@ func grantedThen(x *state.Txn, key string, generation uint64) *boardpb.Result {
 func recallClaim(x *state.Txn, r *boardpb.Result) {
 	recallValue(x, r)
 	recallAttempts(x, r)
+	describeInputs(x, r, x.Lease(r.Key))
 	for _, p := range x.Lease(r.Key).GetPrevious() {
 		if p.Generation < r.Generation {
 			r.Previous = append(r.Previous, p)

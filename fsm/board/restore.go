@@ -2,6 +2,7 @@ package board
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
@@ -70,6 +71,10 @@ func BoardRestore(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARDS, Got: uint64(n), Limit: state.MaxBoards}
 	}
 	if err := s.Restore(o.Name, incarnationOf(c.Entropy), o.Rev, o.Digest); err != nil {
+		if errors.Is(err, state.ErrLevel) {
+			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err),
+				Hint: "upgrade all nodes first; raftboard status shows which ones hold the level back"}
+		}
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest",
 			Message: fmt.Sprintf("the parts are not board %s at rev %d: %v", o.Name, o.Rev, err), Hint: "begin the restore again, from a file that is whole"}
 	}

@@ -1,7 +1,9 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -53,7 +55,7 @@ func Stats(b *state.Board) *Numbers {
 	n.Spaces = spaces(b)
 	n.ReadPairs = b.ReadPairs()
 	n.ReadPairs = n.ReadPairs[:min(len(n.ReadPairs), pairsShown)]
-	n.Advice = append(advise(b, n.Spaces), adviseReaders(b)...)
+	n.Advice = slices.Concat(adviseRoom(head), advise(b, n.Spaces), adviseReaders(b))
 	return n
 }
 
@@ -100,6 +102,15 @@ func spaces(b *state.Board) (out []SpaceNumbers) {
 		out = append(out, n)
 	}
 	return out
+}
+
+// adviseRoom warns when a board has reached 80 % of its cap.
+func adviseRoom(head *boardpb.BoardHead) []string {
+	limit := cmp.Or(head.GetSettings().GetMaxBoardBytes(), state.DefaultBoardBytes)
+	if percent := 100 * head.GetLiveBytes() / limit; percent >= 80 {
+		return []string{fmt.Sprintf("the board is %d %% full: %s", percent, hintFull)}
+	}
+	return nil
 }
 
 // advise reads the numbers as SPEC §2.8 does: many reclaims mean leases too short or workers

@@ -57,6 +57,8 @@ func surfacesOf(c *boardpb.Command) (all []boardpb.Surface) {
 		return all
 	case *boardpb.Command_Heartbeat, *boardpb.Command_ClaimNext, *boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_ForceRelease:
 		return append(all, boardpb.Surface_SURFACE_LEASE)
+	case *boardpb.Command_Enqueue, *boardpb.Command_Purge:
+		return append(all, boardpb.Surface_SURFACE_KV, boardpb.Surface_SURFACE_LEASE)
 	case *boardpb.Command_PhaseDefine, *boardpb.Command_PhaseSettle:
 		return append(all, boardpb.Surface_SURFACE_PHASE)
 	case *boardpb.Command_Post, *boardpb.Command_CommitDelta, *boardpb.Command_NotePresent, *boardpb.Command_DropConversation,

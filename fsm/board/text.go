@@ -16,14 +16,17 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	if r.Message != "" || r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	if r.Code != boardpb.Code_CODE_UNSPECIFIED {
+	switch r.Message, r.Hint = explainQueue(r); {
+	case r.Message != "":
+	case r.Code != boardpb.Code_CODE_UNSPECIFIED:
 		r.Message, r.Hint = explainCode(r)
-	} else {
+	default:
 		r.Message, r.Hint = explainOutcome(r)
 	}
 	if id, phase := state.PhaseOf(r.Key); phase {
 		explainPhase(r, id)
 	}
+	r.Message += lostLeaseText(r)
 	if n := len(r.InTheWay); n > 0 {
 		r.Message += fmt.Sprintf("; nothing was claimed, %d in the way: %s", n, strings.Join(r.InTheWay[:min(n, namedInText)], ", "))
 	}
@@ -67,12 +70,19 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 		if r.Holder != "" {
 			return fmt.Sprintf("%s is still held by %s", r.Key, r.Holder), "take other work with claim_next, or wait again"
 		}
+		if r.Next > 0 {
+			return fmt.Sprintf("none of the next %d items matches %s, and the queue is longer", state.ClaimScan, r.Key),
+				fmt.Sprintf("claim again with after %d", r.Next)
+		}
 		c := r.Counts
 		if c == nil { // given again: the counts of then are not kept
 			return "nothing to claim", "try again later; items that expire, fail or are released come back"
 		}
-		return fmt.Sprintf("nothing to claim: %d held, %d delayed, %d parked, %d done", c.GetHeld(), c.GetDelayed(), c.GetParked(), c.GetDone()),
-			"try again later; items that expire, fail or are released come back"
+		message = fmt.Sprintf("nothing to claim: %d held, %d delayed, %d parked, %d done", c.GetHeld(), c.GetDelayed(), c.GetParked(), c.GetDone())
+		if c.Blocked > 0 {
+			message += fmt.Sprintf(", %d blocked", c.Blocked)
+		}
+		return message, "try again later; items that expire, fail or are released come back"
 	}
 	return "", ""
 }
@@ -196,6 +206,9 @@ func explainCode(r *boardpb.Result) (message, hint string) {
 	return explainIdentity(r)
 }
 
+// hintFull names the ways to make room on a board.
+const hintFull = "save what you need, then remove finished items with raftboard purge '**' --state done; or delete keys, or raise max_board_bytes with raftboard board settings"
+
 const fieldGeneration = "generation"
 
 func explainForbidden(r *boardpb.Result) (message, hint string) {
@@ -243,15 +256,17 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_LIMIT_LEASES:
 		return fmt.Sprintf("the loop holds %d leases, at most %d", r.Got, r.Limit), "finish some, or open another loop"
 	case boardpb.Code_CODE_LIMIT_BOARD_BYTES:
-		return fmt.Sprintf("the board is full: %d bytes, at most %d", r.Got, r.Limit), "delete what nobody needs, or raise max_board_bytes; deletes always pass"
+		return fmt.Sprintf("the board is full: %d bytes, at most %d", r.Got, r.Limit), hintFull
 	case boardpb.Code_CODE_COMPACTED:
 		return explainCompacted(r)
 	case boardpb.Code_CODE_STOPPING:
 		return fmt.Sprintf("board %s was closed at rev %d: it can be read, and takes no writes", r.Field, r.Limit),
 			"go on in a copy: raftboard board fork " + r.Field + " NEWNAME"
-	case boardpb.Code_CODE_LIMIT_BOARDS, boardpb.Code_CODE_LIMIT_LOOPS, boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_NAMESPACES,
+	case boardpb.Code_CODE_LIMIT_BOARDS, boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_NAMESPACES,
 		boardpb.Code_CODE_LIMIT_CITES:
 		return fmt.Sprintf("%s: %d, at most %d", CodeName(r.Code), r.Got, r.Limit), "use fewer"
+	case boardpb.Code_CODE_LIMIT_LOOPS:
+		return fmt.Sprintf("the board has %d loops, which is the limit", r.Got), "try again when some have ended, or close one: raftboard loop close LOOP"
 	case boardpb.Code_CODE_LIMIT_WAITS:
 		if r.Field == "watch" {
 			return fmt.Sprintf("the waits of this board would watch %d patterns, at most %d", r.Got, r.Limit), "watch fewer, or one that is wider"

@@ -69,7 +69,7 @@ func Alone(c *boardpb.Command, op *boardpb.TxnOp) *boardpb.Command {
 // Answered is the command that an answer speaks of: where a txn was refused for an operation that
 // can be alone, that one.
 func Answered(c *boardpb.Command, r *boardpb.Result) *boardpb.Command {
-	if r.FailedOp != nil {
+	if r.FailedOp != nil && c.GetEnqueue() == nil {
 		if one := Alone(c, c.GetTxn().GetOps()[*r.FailedOp]); one != nil {
 			return one
 		}

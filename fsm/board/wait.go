@@ -1,7 +1,9 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	boardpb "raftboard/fsm/pb"
@@ -51,7 +53,7 @@ func passes(r *boardpb.Result) bool {
 	case boardpb.Outcome_OUTCOME_HELD:
 		return true
 	case boardpb.Outcome_OUTCOME_NOT_READY:
-		return r.RetryAfterMs > 0 // delayed, not parked
+		return r.RetryAfterMs > 0 || r.Field == fieldBlocked // not parked
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
 		return r.Next == 0 // the whole queue was seen
 	}
@@ -78,10 +80,23 @@ func command(x *state.Txn, w *boardpb.Wait) *boardpb.Command {
 // command, in its commit. What GrantsPerCommit leaves is returned: it belongs into commits of its
 // own, before anything else runs.
 func Serve(x *state.Txn, keys []string) (rest []string) {
+	if len(keys) > 1 && x.AtLevel(state.Level2) {
+		sortByUrgency(x, keys)
+	}
+	var patterns []state.Pattern
+	many, patternsOf := len(keys) > manyKeys, -1
 	grants := 0
 	for i, key := range keys {
 		if grants == state.GrantsPerCommit {
 			return keys[i:]
+		}
+		if many && !x.AwaitedByName(key) {
+			if patternsOf != grants {
+				patterns, patternsOf = awaitedPatterns(x), grants
+			}
+			if x.Lease(key).GetQueuePos() == 0 || !slices.ContainsFunc(patterns, func(p state.Pattern) bool { return p.Match(key) }) {
+				continue
+			}
 		}
 		x.Waiting(key, func(w *boardpb.Wait) bool {
 			l := x.Lease(key)
@@ -98,6 +113,37 @@ func Serve(x *state.Txn, keys []string) (rest []string) {
 		})
 	}
 	return nil
+}
+
+// manyKeys is from where on Serve compares keys with the distinct patterns of the waits first. That
+// changes no answer; it keeps a large posting from costing its items times the idle workers.
+const manyKeys = 16
+
+func awaitedPatterns(x *state.Txn) (patterns []state.Pattern) {
+	seen := map[string]bool{}
+	for _, w := range x.WaitsOf("") {
+		if w.Next != nil && !seen[w.Next.Pattern] {
+			p, _ := state.ParsePattern(w.Next.Pattern)
+			patterns, seen[w.Next.Pattern] = append(patterns, p), true
+		}
+	}
+	return patterns
+}
+
+// sortByUrgency makes waiting claims get the items that new claims would get.
+func sortByUrgency(x *state.Txn, keys []string) {
+	type item struct {
+		key   string
+		lease *boardpb.Lease
+	}
+	items := make([]item, len(keys))
+	for i, key := range keys {
+		items[i] = item{key, x.Lease(key)}
+	}
+	slices.SortFunc(items, func(a, b item) int { return cmp.Or(state.CompareQueued(a.lease, b.lease), cmp.Compare(a.key, b.key)) })
+	for i, it := range items {
+		keys[i] = it.key
+	}
 }
 
 func matches(pattern, key string) bool {
@@ -137,7 +183,9 @@ func conclude(x *state.Txn, w *boardpb.Wait, r *boardpb.Result) {
 		copy(hash[:], k.BodyHash) // which a file may have brought, of any length
 		Remember(x, r, hash)
 	}
-	r.Ended = x.Loop(c.Loop).GetUntold()
+	if r.Ended = x.Loop(c.Loop).GetUntold(); c.Seq == 0 {
+		r.Ended = notToldYet(r.Ended)
+	}
 	x.EndWait(w, Explain(r))
 }
 
@@ -216,8 +264,9 @@ func expireWait(x *state.Txn, id string) {
 	x.As(command(x, w), func() {
 		var r *boardpb.Result
 		if w.Next != nil {
-			spaces, _ := leasedSpaces(x, w.Next.Pattern)
-			r = nothing(x, w.Next.Pattern, spaces, 0)
+			p, _ := state.ParsePattern(w.Next.Pattern)
+			spaces, _ := leasedSpaces(x.Schema(), p)
+			r = nothing(x, p, spaces, 0)
 		} else if r = inTheWay(x, w.Claim); r == nil {
 			return // free since this advance of time: who waited longest is served first
 		}

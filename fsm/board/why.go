@@ -71,10 +71,10 @@ func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
 
 // whyLease says who works on an item, or why nobody may.
 func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
-	switch {
+	switch status := state.Status(l); {
 	case l == nil:
 		return []WhyRow{{What: "free", About: "never claimed", Command: "raftboard claim " + key}}
-	case l.State == held:
+	case status == boardpb.ItemStatus_ITEM_STATUS_HELD:
 		label := ""
 		if text := b.Loop(l.Loop).GetLabel(); text != "" {
 			label = ", label " + fmt.Sprintf("%+q", text)
@@ -82,17 +82,25 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "held", Who: l.Owner, Since: l.AcquiredWallMs, EndsIn: max(1, l.ExpiresTMs-b.T()),
 			About:   fmt.Sprintf("generation %d, attempt %d, loop %s%s", l.Generation, l.Attempts, l.Loop, label),
 			Command: fmt.Sprintf("raftboard release %s --force --reason TEXT", key)})
-	case l.State == boardpb.LeaseState_LEASE_STATE_DONE:
+	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
 			Command: "raftboard reopen " + key})
-	case l.State == boardpb.LeaseState_LEASE_STATE_PARKED:
+	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("tried %d times", l.Attempts),
 			Command: "raftboard unpark " + key})
-	case l.FreeTMs > 0: // until the delay and the grace of an election are over
-		rows = append(rows, WhyRow{What: "delayed", Since: l.EndedWallMs, EndsIn: max(1, l.FreeTMs-b.T()), About: "may be claimed again then"})
+	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		rows = whyBlocked(b, l)
+	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED: // until the delay and the grace of an election are over
+		rows = append(rows, WhyRow{What: "delayed", Since: l.EndedWallMs, EndsIn: FreeIn(b, l), About: "may be claimed again then"})
 	default:
 		rows = append(rows, WhyRow{What: "free", Since: l.EndedWallMs, About: fmt.Sprintf("generation %d was the last", l.Generation),
 			Command: "raftboard claim " + key})
+	}
+	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
+		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
+	}
+	if l.Dependents > 0 {
+		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d", l.Dependents)})
 	}
 	if len(l.Previous) > 0 {
 		p := l.Previous[0]
@@ -126,7 +134,7 @@ func wants(w *boardpb.Wait, key string) bool {
 	if w.Next != nil {
 		return matches(w.Next.Pattern, key)
 	}
-	return w.Claim.Key == key || slices.Contains(w.Claim.Keys, key)
+	return slices.Contains(state.ClaimedKeys(w.Claim), key)
 }
 
 // quoted adds a reason somebody gave, as text that can't pass for ours.

@@ -5911,9 +5911,9 @@ func (x *Backlog) GetTotal() uint64 {
 // If it also has a key, the next step gives that key as after.
 type Purge struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                                 // of items, or of owned keys that hold their results
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                                 // of items; or of owned keys alone, which takes the role operator
 	State         LeaseState             `protobuf:"varint,2,opt,name=state,proto3,enum=raftboard.board.v1.LeaseState" json:"state,omitempty"` // done or parked
-	OlderThanMs   int64                  `protobuf:"varint,3,opt,name=older_than_ms,json=olderThanMs,proto3" json:"older_than_ms,omitempty"`   // board time since the item ended, or since the result was written
+	OlderThanMs   int64                  `protobuf:"varint,3,opt,name=older_than_ms,json=olderThanMs,proto3" json:"older_than_ms,omitempty"`   // wall time since the item ended, or since the result was written
 	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
 	DryRun        bool                   `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                // only count
 	KeepResults   bool                   `protobuf:"varint,6,opt,name=keep_results,json=keepResults,proto3" json:"keep_results,omitempty"` // leave results and partial work that have keys of their own
@@ -7545,8 +7545,9 @@ type Entry struct {
 	Execution  string                 `protobuf:"bytes,17,opt,name=execution,proto3" json:"execution,omitempty"` // in which it was written
 	// Beside each other, or a version would take an eighth more memory.
 	Deleted       bool `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	Late          bool `protobuf:"varint,13,opt,name=late,proto3" json:"late,omitempty"`   // partial work that arrived after its lease ended
-	First         bool `protobuf:"varint,18,opt,name=first,proto3" json:"first,omitempty"` // the key had no record before: nothing older was ever given up
+	Late          bool `protobuf:"varint,13,opt,name=late,proto3" json:"late,omitempty"`         // partial work that arrived after its lease ended
+	First         bool `protobuf:"varint,18,opt,name=first,proto3" json:"first,omitempty"`       // the key had no record before: nothing older was ever given up
+	Appended      bool `protobuf:"varint,19,opt,name=appended,proto3" json:"appended,omitempty"` // an item appended to an owned or leased key (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7703,6 +7704,13 @@ func (x *Entry) GetLate() bool {
 func (x *Entry) GetFirst() bool {
 	if x != nil {
 		return x.First
+	}
+	return false
+}
+
+func (x *Entry) GetAppended() bool {
+	if x != nil {
+		return x.Appended
 	}
 	return false
 }
@@ -8109,17 +8117,18 @@ func (x *Mark) GetMore() bool {
 
 // Previous is one earlier grant of a key, for the next claimant to resume from.
 type Previous struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
-	Loop          string                 `protobuf:"bytes,2,opt,name=loop,proto3" json:"loop,omitempty"`
-	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
-	EndedBy       EndedBy                `protobuf:"varint,4,opt,name=ended_by,json=endedBy,proto3,enum=raftboard.board.v1.EndedBy" json:"ended_by,omitempty"`
-	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
-	PartialRefs   []string               `protobuf:"bytes,6,rep,name=partial_refs,json=partialRefs,proto3" json:"partial_refs,omitempty"` // "results/w1/x@3"; at most 16
-	EndedTMs      int64                  `protobuf:"varint,7,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"`
-	EndedWallMs   int64                  `protobuf:"varint,8,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Owner          string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	Loop           string                 `protobuf:"bytes,2,opt,name=loop,proto3" json:"loop,omitempty"`
+	Generation     uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	EndedBy        EndedBy                `protobuf:"varint,4,opt,name=ended_by,json=endedBy,proto3,enum=raftboard.board.v1.EndedBy" json:"ended_by,omitempty"`
+	Reason         string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	PartialRefs    []string               `protobuf:"bytes,6,rep,name=partial_refs,json=partialRefs,proto3" json:"partial_refs,omitempty"` // "results/w1/x@3"; at most 16: the newest version of each key, newest first
+	EndedTMs       int64                  `protobuf:"varint,7,opt,name=ended_t_ms,json=endedTMs,proto3" json:"ended_t_ms,omitempty"`
+	EndedWallMs    int64                  `protobuf:"varint,8,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
+	PartialOmitted uint32                 `protobuf:"varint,9,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"` // older keys that partial_refs leaves out (feature level 2)
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Previous) Reset() {
@@ -8208,6 +8217,13 @@ func (x *Previous) GetEndedWallMs() int64 {
 	return 0
 }
 
+func (x *Previous) GetPartialOmitted() uint32 {
+	if x != nil {
+		return x.PartialOmitted
+	}
+	return 0
+}
+
 // Lease is the record of a leased key: it is never deleted, so its generation never returns.
 type Lease struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -8245,6 +8261,7 @@ type Lease struct {
 	Unmet              uint32   `protobuf:"varint,31,opt,name=unmet,proto3" json:"unmet,omitempty"`                                                     // how many of those are not done; 0 once this item is done
 	Dependents         uint32   `protobuf:"varint,32,opt,name=dependents,proto3" json:"dependents,omitempty"`                                           // unfinished items that need this one
 	ExpectedDependents uint32   `protobuf:"varint,33,opt,name=expected_dependents,json=expectedDependents,proto3" json:"expected_dependents,omitempty"` // items that will need it and are not posted yet
+	PartialOmitted     uint32   `protobuf:"varint,34,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"`             // older keys that partial_refs leaves out
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -8510,6 +8527,13 @@ func (x *Lease) GetExpectedDependents() uint32 {
 	return 0
 }
 
+func (x *Lease) GetPartialOmitted() uint32 {
+	if x != nil {
+		return x.PartialOmitted
+	}
+	return 0
+}
+
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8519,6 +8543,7 @@ type Ended struct {
 	TMs           int64                  `protobuf:"varint,4,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
 	WallMs        int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	ToldSeq       uint64                 `protobuf:"varint,6,opt,name=told_seq,json=toldSeq,proto3" json:"told_seq,omitempty"` // the first seq whose answer carried it; 0: none yet
+	ToldKey       string                 `protobuf:"bytes,7,opt,name=told_key,json=toldKey,proto3" json:"told_key,omitempty"`  // the first idempotency key whose answer carried it (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8595,6 +8620,13 @@ func (x *Ended) GetToldSeq() uint64 {
 	return 0
 }
 
+func (x *Ended) GetToldKey() string {
+	if x != nil {
+		return x.ToldKey
+	}
+	return ""
+}
+
 type Loop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -8615,7 +8647,7 @@ type Loop struct {
 	EndedWallMs   int64                  `protobuf:"varint,16,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
 	EndedWhy      string                 `protobuf:"bytes,17,opt,name=ended_why,json=endedWhy,proto3" json:"ended_why,omitempty"`
 	Holds         uint32                 `protobuf:"varint,18,opt,name=holds,proto3" json:"holds,omitempty"`  // live leases
-	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"` // at most 64
+	Untold        []*Ended               `protobuf:"bytes,19,rep,name=untold,proto3" json:"untold,omitempty"` // at most 1,024; 64 at feature level 1
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10085,6 +10117,8 @@ type Result struct {
 	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                       // enqueue, purge
 	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                       // claim: the items that this one needed, with their results
 	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
+	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`              // a refused generation: how and when it ended
+	Status         ItemStatus             `protobuf:"varint,94,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"` // and what became of the item
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -10503,6 +10537,20 @@ func (x *Result) GetPostedVersion() uint64 {
 		return x.PostedVersion
 	}
 	return 0
+}
+
+func (x *Result) GetYourLease() *Ended {
+	if x != nil {
+		return x.YourLease
+	}
+	return nil
+}
+
+func (x *Result) GetStatus() ItemStatus {
+	if x != nil {
+		return x.Status
+	}
+	return ItemStatus_ITEM_STATUS_UNSPECIFIED
 }
 
 func (x *Result) GetFile() *FileAnswer {
@@ -12829,7 +12877,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\rR\rconflictNames\x12!\n" +
 	"\flease_states\x18\v \x01(\rR\vleaseStates\x126\n" +
 	"\x05files\x18\x14 \x01(\v2 .raftboard.board.v1.FileSettingsR\x05files\x125\n" +
-	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\xd7\x03\n" +
+	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\xf3\x03\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -12852,7 +12900,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\texecution\x18\x11 \x01(\tR\texecution\x12\x18\n" +
 	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x12\n" +
 	"\x04late\x18\r \x01(\bR\x04late\x12\x14\n" +
-	"\x05first\x18\x12 \x01(\bR\x05first\"\xdf\x01\n" +
+	"\x05first\x18\x12 \x01(\bR\x05first\x12\x1a\n" +
+	"\bappended\x18\x13 \x01(\bR\bappended\"\xdf\x01\n" +
 	"\fInvalidation\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x16\n" +
@@ -12885,7 +12934,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\x89\x02\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xb2\x02\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -12897,7 +12946,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fpartial_refs\x18\x06 \x03(\tR\vpartialRefs\x12\x1c\n" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
-	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\"\xb6\b\n" +
+	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xdf\b\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -12941,8 +12991,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"dependents\x18  \x01(\rR\n" +
 	"dependents\x12/\n" +
-	"\x13expected_dependents\x18! \x01(\rR\x12expectedDependentsB\v\n" +
-	"\t_priority\"\xb3\x01\n" +
+	"\x13expected_dependents\x18! \x01(\rR\x12expectedDependents\x12'\n" +
+	"\x0fpartial_omitted\x18\" \x01(\rR\x0epartialOmittedB\v\n" +
+	"\t_priority\"\xce\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -12951,7 +13002,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05cause\x18\x03 \x01(\x0e2\x1b.raftboard.board.v1.EndedByR\x05cause\x12\x11\n" +
 	"\x04t_ms\x18\x04 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMs\x12\x19\n" +
-	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\"\xc9\x04\n" +
+	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\x12\x19\n" +
+	"\btold_key\x18\a \x01(\tR\atoldKey\"\xc9\x04\n" +
 	"\x04Loop\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x14\n" +
@@ -13117,7 +13169,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06parked\x18\x05 \x01(\x04R\x06parked\x12\x12\n" +
 	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05ready\x18\a \x01(\x04R\x05ready\x12\x18\n" +
-	"\ablocked\x18\b \x01(\x04R\ablocked\"\xd4\x0e\n" +
+	"\ablocked\x18\b \x01(\x04R\ablocked\"\xc6\x0f\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -13183,7 +13235,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\amissing\x18S \x03(\tR\amissing\x12/\n" +
 	"\x05tally\x18Z \x01(\v2\x19.raftboard.board.v1.TallyR\x05tally\x12.\n" +
 	"\x05needs\x18[ \x03(\v2\x18.raftboard.board.v1.NeedR\x05needs\x12%\n" +
-	"\x0eposted_version\x18\\ \x01(\x04R\rpostedVersion\x123\n" +
+	"\x0eposted_version\x18\\ \x01(\x04R\rpostedVersion\x128\n" +
+	"\n" +
+	"your_lease\x18] \x01(\v2\x19.raftboard.board.v1.EndedR\tyourLease\x126\n" +
+	"\x06status\x18^ \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
@@ -13884,52 +13939,54 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	12,  // 148: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
 	105, // 149: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
 	106, // 150: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	138, // 151: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 152: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 153: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	100, // 154: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	84,  // 155: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	101, // 156: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	139, // 157: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	80,  // 158: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	81,  // 159: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 160: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 161: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	115, // 162: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	109, // 163: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	85,  // 164: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	92,  // 165: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	94,  // 166: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	96,  // 167: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	97,  // 168: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	114, // 169: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	118, // 170: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	113, // 171: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	86,  // 172: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	87,  // 173: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	89,  // 174: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	102, // 175: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	117, // 176: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	35,  // 177: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	80,  // 178: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	81,  // 179: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	82,  // 180: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	112, // 181: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	111, // 182: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	80,  // 183: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	110, // 184: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	95,  // 185: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	140, // 186: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	141, // 187: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	142, // 188: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	143, // 189: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	144, // 190: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	145, // 191: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	192, // [192:192] is the sub-list for method output_type
-	192, // [192:192] is the sub-list for method input_type
-	192, // [192:192] is the sub-list for extension type_name
-	192, // [192:192] is the sub-list for extension extendee
-	0,   // [0:192] is the sub-list for field type_name
+	93,  // 151: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 152: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	138, // 153: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 154: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 155: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	100, // 156: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	84,  // 157: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	101, // 158: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	139, // 159: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	80,  // 160: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	81,  // 161: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 162: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 163: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	115, // 164: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	109, // 165: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	85,  // 166: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	92,  // 167: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	94,  // 168: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	96,  // 169: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	97,  // 170: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	114, // 171: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	118, // 172: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	113, // 173: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	86,  // 174: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	87,  // 175: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	89,  // 176: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	102, // 177: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	117, // 178: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	35,  // 179: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	80,  // 180: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	81,  // 181: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	82,  // 182: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	112, // 183: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	111, // 184: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	80,  // 185: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	110, // 186: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	95,  // 187: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	140, // 188: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	141, // 189: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	142, // 190: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	143, // 191: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	144, // 192: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	145, // 193: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	194, // [194:194] is the sub-list for method output_type
+	194, // [194:194] is the sub-list for method input_type
+	194, // [194:194] is the sub-list for extension type_name
+	194, // [194:194] is the sub-list for extension extendee
+	0,   // [0:194] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

@@ -62,7 +62,6 @@ type board struct {
 		key   string
 		space *Space
 	}
-	queues   []btree.Map[uint64, string]
 	holdings btree.Set[string]         // loop NUL own-expiry key, of live leases
 	current  order                     // what the keys hold now, by rev
 	authors  authors                   // of those items
@@ -78,6 +77,13 @@ type board struct {
 	idem     idemOrder
 	nonces   map[string]string // principal NUL nonce → loop that lives
 	active   btree.Set[string] // principal NUL loop, of those that are not silent either
+
+	endedLoops btree.Set[string] // check time, loop: the order in which they give way
+	queues     []readyQueue      // by namespace
+	patterns   patternQueues
+	neededBy   btree.Set[string]   // prerequisite NUL unfinished dependent
+	expiring   []btree.Set[string] // by namespace, rev and key: the done items that its retention applies to
+	retention  Deadline            // when the next of those goes; zero: never
 }
 
 // head holds the numbers of a board. A Txn works on a copy.
@@ -218,7 +224,11 @@ func (b *board) setSettings(settings *boardpb.BoardSettings, schema *Schema, ver
 func (b *board) recount() {
 	b.last.key, b.last.space = "", nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
-	b.queues = make([]btree.Map[uint64, string], len(b.schema.spaces))
+	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, btree.Set[string]{}
+	b.expiring = nil
+	if len(b.schema.retaining) > 0 {
+		b.expiring = make([]btree.Set[string], len(b.schema.spaces))
+	}
 	for i, space := range b.schema.spaces {
 		b.counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
 	}
@@ -257,9 +267,8 @@ func (b *board) recount() {
 		l := rec.now
 		followStates(b, stateOf{ofLease, key}, nil, rec)
 		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
-		if space := b.space(key); space != nil && l.QueuePos > 0 {
-			b.queues[space.Number].Set(l.QueuePos, key)
-		}
+		b.indexItem(l)
+		b.followNeeds(key, nil, l)
 		b.followTomb(key, nil, nil)
 		return true
 	})
@@ -291,52 +300,6 @@ func (b *board) space(key string) *Space {
 		b.last.key, b.last.space = key, b.schema.Find(key)
 	}
 	return b.last.space
-}
-
-// countLease adds or takes away one lease where it is counted.
-func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
-	n := uint64(sign) // -1 wraps, and adding it subtracts
-	switch classOf(l) {
-	case classHeld:
-		c.Held += n
-	case classParked:
-		c.Parked += n
-	case classDone:
-		c.Done += n
-	case classDelayed:
-		c.Delayed += n
-	case classReady:
-		c.Ready += n
-	}
-}
-
-// leaseClass is what a lease counts as.
-type leaseClass uint8
-
-const (
-	classNone leaseClass = iota
-	classHeld
-	classParked
-	classDone
-	classDelayed
-	classReady
-)
-
-func classOf(l *boardpb.Lease) leaseClass {
-	switch {
-	case l == nil:
-	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
-		return classHeld
-	case l.State == boardpb.LeaseState_LEASE_STATE_PARKED:
-		return classParked
-	case l.State == boardpb.LeaseState_LEASE_STATE_DONE:
-		return classDone
-	case l.FreeTMs > 0:
-		return classDelayed
-	case l.QueuePos > 0:
-		return classReady
-	}
-	return classNone
 }
 
 func (b *board) headSum() Sum { return headSum(b.name, &b.head, &b.changes, &b.notes, b.settSum) }

@@ -39,7 +39,7 @@ func CloneLease(l *boardpb.Lease) *boardpb.Lease {
 		PartialRefs: l.PartialRefs, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs, Rev: l.Rev,
 		First: l.First, Execution: l.Execution,
 		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
-		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents,
+		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted,
 	}
 }
 
@@ -65,10 +65,10 @@ func CloneUsage(u *boardpb.Usage) *boardpb.Usage {
 
 // CloneEnded and ClonePrevious copy what loops and leases remember.
 func CloneEnded(e *boardpb.Ended) *boardpb.Ended {
-	return &boardpb.Ended{Key: e.Key, Generation: e.Generation, Cause: e.Cause, TMs: e.TMs, WallMs: e.WallMs, ToldSeq: e.ToldSeq}
+	return &boardpb.Ended{Key: e.Key, Generation: e.Generation, Cause: e.Cause, TMs: e.TMs, WallMs: e.WallMs, ToldSeq: e.ToldSeq, ToldKey: e.ToldKey}
 }
 
 func ClonePrevious(p *boardpb.Previous) *boardpb.Previous {
 	return &boardpb.Previous{Owner: p.Owner, Loop: p.Loop, Generation: p.Generation, EndedBy: p.EndedBy, Reason: p.Reason,
-		PartialRefs: p.PartialRefs, EndedTMs: p.EndedTMs, EndedWallMs: p.EndedWallMs}
+		PartialRefs: p.PartialRefs, EndedTMs: p.EndedTMs, EndedWallMs: p.EndedWallMs, PartialOmitted: p.PartialOmitted}
 }

@@ -144,6 +144,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	old := rec.current()
 	if old != nil {
 		x.s.forgetLease(b, old)
+		b.unindexItem(old)
 	}
 	var next *leaseRecord
 	if l == nil {
@@ -152,11 +153,13 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 		next = x.nextLease(rec, l)
 		b.leases.put(at, key, next, Sum{})
 		x.s.rememberLease(b, l)
+		b.indexItem(l)
 	}
+	b.followNeeds(key, old, l)
 	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
 	b.followTomb(key, oldKeyOf(b, key), old)
-	if classOf(old) != classOf(l) {
+	if Status(old) != Status(l) {
 		b.count(key, func(c *boardpb.NamespaceCounts) {
 			countLease(c, old, -1)
 			countLease(c, l, +1)
@@ -188,9 +191,6 @@ func (s *State) rememberLease(b *board, l *boardpb.Lease) {
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		b.holdings.Insert(holding(l))
 	}
-	if space := b.space(l.Key); l.QueuePos > 0 && space != nil {
-		b.queues[space.Number].Set(l.QueuePos, l.Key)
-	}
 }
 
 func (s *State) forgetLease(b *board, l *boardpb.Lease) {
@@ -200,9 +200,6 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		b.holdings.Delete(holding(l))
-	}
-	if space := b.space(l.Key); l.QueuePos > 0 && space != nil {
-		b.queues[space.Number].Delete(l.QueuePos)
 	}
 }
 
@@ -255,6 +252,12 @@ func (s *State) followLoop(b *board, old, l *boardpb.Loop) {
 		if l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE {
 			b.active.Insert(l.Principal + "\x00" + l.Id)
 		}
+	}
+	if old.GetState() == boardpb.LoopState_LOOP_STATE_ENDED {
+		b.endedLoops.Delete(revKey(uint64(old.CheckTMs), old.Id))
+	}
+	if l.GetState() == boardpb.LoopState_LOOP_STATE_ENDED {
+		b.endedLoops.Insert(revKey(uint64(l.CheckTMs), l.Id))
 	}
 	if old.GetCheckTMs() != l.GetCheckTMs() {
 		if old.GetCheckTMs() > 0 {

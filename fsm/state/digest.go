@@ -99,6 +99,9 @@ func (e *encoder) entry(board string, v *boardpb.Entry) Sum {
 	e.str(v.Summary)
 	e.flag(v.First)
 	e.str(v.Execution)
+	if v.Appended {
+		e.added(19, 1)
+	}
 	return e.sum()
 }
 
@@ -152,6 +155,13 @@ func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
 	e.added(31, uint64(v.Unmet))
 	e.added(32, uint64(v.Dependents))
 	e.added(33, uint64(v.ExpectedDependents))
+	e.added(34, uint64(v.PartialOmitted))
+	for i, p := range v.Previous {
+		if p.PartialOmitted > 0 {
+			e.added(20, uint64(i+1))
+			e.u64(uint64(p.PartialOmitted))
+		}
+	}
 	return e.sum()
 }
 
@@ -183,6 +193,12 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 		e.i64(u.TMs)
 		e.i64(u.WallMs)
 		e.u64(u.ToldSeq)
+	}
+	for i, u := range v.Untold {
+		if u.ToldKey != "" {
+			e.added(19, uint64(i+1))
+			e.str(u.ToldKey)
+		}
 	}
 	return e.sum()
 }

@@ -39,7 +39,7 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 		}
 		return true
 	})
-	src.leases.index.Scan(func(_ string, r *Record[*leaseRecord]) bool {
+	src.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
 		for _, l := range r.newest().all() {
 			if l.Rev > rev {
 				break
@@ -51,6 +51,7 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 			}
 			b.sum = b.sum.plus(s.loadLease(b, l))
 		}
+		b.head.liveBytes += NeedsBytes(b.lease(key).GetNeeds())
 		return true
 	})
 	src.marks.index.Scan(func(ref string, r *Record[*boardpb.Invalidation]) bool {

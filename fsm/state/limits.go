@@ -49,6 +49,18 @@ const (
 	DefaultConflictNames = 8 // principals whose conflicts on a key are counted, a setting
 	MaxConflictNames     = 64
 
+	DefaultPriority = 5
+	LastPriority    = 9
+	MaxDelayMs      = 366 * 86_400_000
+	MaxEnqueue      = 256     // items of one Enqueue
+	MaxEnqueueNeeds = 4096    // needs of those items together
+	MaxNeeds        = 1024    // of one item
+	MaxDependents   = 100_000 // unfinished items that need one item: its completion unblocks them in one commit
+	MaxBacklogs     = 64      // unfinished lists whose progress a board remembers
+	PurgeScan       = 4096    // keys that one step of a purge looks at
+	PurgePerStep    = 256     // keys that it removes, plus the results of its last item
+	ExpiredPerStep  = 64      // done items that keep_done removes in one commit
+
 	IdemPerPrincipal = 10_000
 	IdemPerBoard     = 100_000
 	IdemKeptMs       = 3_600_000
@@ -128,5 +140,6 @@ const (
 	phaseOverhead   = 512 // bytes counted for a phase beside its data
 	messageOverhead = 320 // bytes counted for a message beside its texts, with its places
 	traceOverhead   = 64  // bytes counted for a trace or a mention beside its texts
+	needOverhead    = 64  // bytes counted for one need of an item beside its key
 	pastOverhead    = 128 // bytes counted for an earlier state of a lease, which shares its texts
 )

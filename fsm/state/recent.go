@@ -84,12 +84,13 @@ func (a *authors) forget(name string) {
 func (b *board) followCurrent(at uint64, key string, old, k *Key) {
 	space := b.space(key)
 	if old != nil && k != nil && !old.Newest().Deleted {
-		if space == nil || space.Mode != boardpb.Mode_MODE_APPEND {
+		extended := k.Newest().Appended && max(k.base, k.deleted) <= old.Newest().Version
+		if !extended && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
 			if old.Newest() == k.Newest() {
 				return // older versions were given up
 			}
 		} else if added := k.behind(old.Newest().Version); !slices.ContainsFunc(added, (*boardpb.Entry).GetDeleted) {
-			for _, e := range old.versions {
+			for _, e := range currentOf(space, old) {
 				if e.Version >= k.versions[0].Version {
 					break
 				}
@@ -123,16 +124,32 @@ func currentOf(space *Space, k *Key) []*boardpb.Entry {
 }
 
 // Current are the versions that make up what a key of that namespace holds now, oldest
-// first: of an append key all since it was last deleted, of another key the newest.
+// first: of an append key all since it was last deleted, of another key the newest value that was
+// set and the items appended to it.
 func (k *Key) Current(space *Space) []*boardpb.Entry {
 	versions := k.versions
 	switch {
 	case k.Newest().Deleted:
 		return nil
+	case k.Newest().Appended:
+		return k.appendedItems()
 	case space == nil || space.Mode != boardpb.Mode_MODE_APPEND:
 		return versions[len(versions)-1:]
 	}
 	return versions[FindVersion(versions, k.deleted+1):]
+}
+
+// appendedItems are the items at the end of an owned or leased key, with the value that they follow.
+func (k *Key) appendedItems() []*boardpb.Entry {
+	if k.appended {
+		return k.versions[FindVersion(k.versions, max(k.base, k.deleted+1)):]
+	}
+	// A Key that was cut to a rev or an execution has only its versions to go by.
+	i := len(k.versions) - 1
+	for i > 0 && k.versions[i].Appended && k.versions[i-1].Version > k.deleted {
+		i--
+	}
+	return k.versions[i:]
 }
 
 func (b *board) addCurrent(space *Space, e *boardpb.Entry) { b.current.add(b.item(space, e)) }

@@ -15,6 +15,9 @@ import (
 // far more than a board can have granted since it was saved, and small enough for 2^23 of them.
 const RestoredGenerations = 1 << 40
 
+// ErrLevel says that a board has records of a feature level that the cluster has not reached.
+var ErrLevel = errors.New("it was saved at feature level 2, and this cluster is at level 1")
+
 // Part is the newest part of the restore that is under way, or nil. There is one at a time.
 func (x *Txn) Part() *boardpb.RestorePart { return x.s.boards[ClusterBoard].newestPart() }
 
@@ -72,6 +75,9 @@ func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err err
 		}
 		if r.Board != name || r.GetHead() != nil && r.GetHead().Name != name || r.GetDigest() != nil || r.GetRestorePart() != nil {
 			return nil, fmt.Errorf("record %d is not of board %s", len(records)+1, name)
+		}
+		if !s.AtLevel(Level2) && RecordLevel(r) == Level2 { // an older node finds another digest, and refuses too
+			return nil, ErrLevel
 		}
 		records = append(records, r)
 	}
@@ -164,6 +170,10 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 		v.Kept.KeptTMs = min(v.Kept.KeptTMs, s.T())
 	case *boardpb.SnapshotRecord_Loop:
 		v.Loop.CheckTMs = min(v.Loop.CheckTMs, s.T()+EndedKeptMs)
+	case *boardpb.SnapshotRecord_Lease:
+		if l := v.Lease; isDone(l) && s.AtLevel(Level2) { // keep_done_ms starts anew, or it could empty a backup at once
+			l.AcquiredTMs, l.EndedTMs = s.T()-(l.EndedTMs-l.AcquiredTMs), s.T()
+		}
 	case *boardpb.SnapshotRecord_Member:
 		v.Member.IdleTMs = s.T()
 	}

@@ -52,24 +52,29 @@ func (x *Txn) dropTombs(except string, limit int, more func() bool) {
 		}
 		at, _ := tombAt(key, x.Key(key), x.Lease(key))
 		rev, _ := splitRevKey(at)
-		x.head.forgottenRev = max(x.head.forgottenRev, rev)
-		if k := x.Key(key); k != nil {
-			x.head.versionFloor = max(x.head.versionFloor, k.Newest().Version)
-			for _, e := range k.versions {
-				x.head.liveBytes -= EntryBytes(e)
-			}
-			x.entries.put(key, nil, true)
-		}
-		if l := x.Lease(key); l != nil {
-			x.head.generationFloor = max(x.head.generationFloor, l.Generation)
-			x.head.liveBytes -= leaseOverhead + x.pastBytes(key)
-			x.leases.put(key, nil, true)
-		}
-		if x.Conflicts(key) != nil {
-			x.conflicts.put(key, nil, true)
-		}
-		x.forgetReaders(key)
+		x.forget(key, rev)
 	}
+}
+
+// forget drops every record of a key that has had no value since rev.
+func (x *Txn) forget(key string, rev uint64) {
+	x.head.forgottenRev = max(x.head.forgottenRev, rev)
+	if k := x.Key(key); k != nil {
+		x.head.versionFloor = max(x.head.versionFloor, k.Newest().Version)
+		for _, e := range k.versions {
+			x.head.liveBytes -= EntryBytes(e)
+		}
+		x.entries.put(key, nil, true)
+	}
+	if l := x.Lease(key); l != nil {
+		x.head.generationFloor = max(x.head.generationFloor, l.Generation)
+		x.head.liveBytes -= leaseOverhead + x.pastBytes(key)
+		x.leases.put(key, nil, true)
+	}
+	if x.Conflicts(key) != nil {
+		x.conflicts.put(key, nil, true)
+	}
+	x.forgetReaders(key)
 }
 
 // trimTombstones keeps the number of keys that are long gone under its limit.
@@ -130,6 +135,8 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 			x.dropLeaseState(r.key, r.by)
 		case k == nil || k.versions[0].Version != r.version:
 			return true // given up in this Txn already
+		case k.appended:
+			return true // this Txn appended to it
 		default:
 			next := *k
 			x.dropOldest(&next)
@@ -168,7 +175,10 @@ func (b *board) followVersions(key string, old, k *Key) {
 	if k != nil {
 		oldest = k.versions[0].Version
 	}
-	if old != nil {
+	if k.HasAppended() {
+		oldest = 1<<64 - 1 // none of its versions may be given up any more
+	}
+	if old != nil && !old.appended {
 		known = old.Newest().Version
 		for i, e := range old.versions[:len(old.versions)-1] {
 			if e.Version >= oldest {
@@ -177,7 +187,7 @@ func (b *board) followVersions(key string, old, k *Key) {
 			b.old.Delete(replaced{old.versions[i+1].Rev, e.Version, key})
 		}
 	}
-	if k == nil || !b.setLike(key) {
+	if k == nil || k.appended || !b.setLike(key) {
 		return
 	}
 	for i := len(k.versions) - 2; i >= 0 && k.versions[i].Version >= known; i-- {

@@ -12,6 +12,8 @@ type Schema struct {
 	spaces []*Space
 	first  map[string][]*Space // by a literal first segment
 	wild   []*Space            // first segment with a "*"
+
+	retaining []*Space // those with keep_done or keep_done_ms
 }
 
 // Space is one namespace: its declaration and where its owner stands.
@@ -62,6 +64,9 @@ func CompileSchema(list []*boardpb.Namespace) (*Schema, *boardpb.Result) {
 			}
 		}
 		s.spaces = append(s.spaces, space)
+		if space.retains() {
+			s.retaining = append(s.retaining, space)
+		}
 		if head := space.Pattern.segments[0]; strings.Contains(head, "*") {
 			s.wild = append(s.wild, space)
 		} else {
@@ -114,6 +119,10 @@ func compileSpace(i int, ns *boardpb.Namespace) (*Space, *boardpb.Result) {
 		return bad("lease_ms", fmt.Sprintf("%d ms; 0 is the default, at most %d", ns.LeaseMs, MaxLeaseMs))
 	case ns.MaxAttempts > 0 && ns.Mode != boardpb.Mode_MODE_LEASED:
 		return bad("max_attempts", fmt.Sprintf("%s: only a leased namespace has attempts", p))
+	case ns.KeepDoneMs < 0 || ns.KeepDoneMs > MaxChangeAgeMs:
+		return bad("keep_done_ms", fmt.Sprintf("%d ms; give 0 to keep done items for ever, or at most %d", ns.KeepDoneMs, int64(MaxChangeAgeMs)))
+	case (space.retains() || ns.KeepResults) && ns.Mode != boardpb.Mode_MODE_LEASED:
+		return bad("keep_done", fmt.Sprintf("%s: only a leased namespace has done items", p))
 	case (ns.Unique || ns.OneLine) && ns.Mode != boardpb.Mode_MODE_APPEND:
 		return bad("mode", fmt.Sprintf("%s: only an append namespace can be unique or one_line", p))
 	case ns.MaxValueBytes > MaxValueBytes:

@@ -51,6 +51,9 @@ type Key struct {
 	series[*boardpb.Entry]
 	deleted uint64 // the newest version that is a tombstone; 0: none
 	missed  *reach // of a Key as of a rev that it does not reach back to
+
+	base     uint64 // the newest version that is not an appended item
+	appended bool   // see HasAppended
 }
 
 // newKey is a copy of a Key, to be added to; of nil it has room for the one version that most have.
@@ -71,10 +74,22 @@ func newKey(k *Key) *Key {
 // add appends a version. Nobody else may have the Key yet.
 func (k *Key) add(e *boardpb.Entry, sum Sum) {
 	k.push(e, sum)
-	if e.Deleted {
-		k.deleted = e.Version
+	switch {
+	case e.Deleted:
+		k.deleted, k.appended = e.Version, false
+	case e.Appended:
+		k.appended = true
+	default:
+		k.base = e.Version
 	}
 }
+
+// HasAppended tells whether an item was appended to this owned or leased key since it was last deleted.
+// Such a key keeps all its versions, as a key of an append namespace does.
+func (k *Key) HasAppended() bool { return k != nil && k.appended }
+
+// SinceDelete are the retained versions since the key was last deleted, oldest first.
+func (k *Key) SinceDelete() []*boardpb.Entry { return k.behind(k.deleted) }
 
 // Newest is the current version, which may be a tombstone.
 func (k *Key) Newest() *boardpb.Entry {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -28,6 +29,9 @@ func (b *board) sound() error {
 		return s.must(l.Id == id && id != "" && l.Principal != "" && l.State > 0 && l.State <= boardpb.LoopState_LOOP_STATE_ENDED &&
 			l.Floor > 0 && l.Floor < most && within(l.CheckTMs, l.LastTMs, l.RenewedTMs, l.TtlMs), "loop %q is incomplete", id)
 	})
+	if s.err == nil {
+		b.miscountedNeeds(func(l *boardpb.Lease, _, _ uint32) { s.must(false, "the prerequisites of %q do not add up", l.Key) })
+	}
 	s.phases()
 	b.waits.index.Scan(func(_ string, r *Record[*boardpb.Wait]) bool {
 		w := r.newest()
@@ -109,14 +113,23 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 		s.must(l.Key == key && l.Generation >= generation && l.Generation < most && l.Rev > rev && l.Rev <= s.b.head.rev, "the states of the lease of %q do not rise", key)
 		s.must(l.State > 0 && l.State <= boardpb.LeaseState_LEASE_STATE_DONE && len(l.Previous) <= MaxPrevious &&
 			within(l.ExpiresTMs, l.FreeTMs, l.DurationMs, l.HeartbeatTMs), "the lease of %q is incomplete", key)
+		s.must(soundOrder(l) && l.PostedPos < max(1, s.b.head.nextQueuePos), "the priority or the prerequisites of %q are not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}
 	s.bytes += leaseOverhead + pastOverhead*uint64(len(rec.past.versions))
 	l := rec.now
-	s.must((l.QueuePos > 0) == (l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Posted && l.FreeTMs == 0) &&
+	s.must((l.QueuePos > 0) == isReady(l) &&
 		l.QueuePos < s.b.head.nextQueuePos && !s.places[l.QueuePos], "%q has no place of its own in the queue", key)
-	s.places[l.QueuePos] = l.QueuePos > 0
+	s.must(!s.places[l.PostedPos], "%q has no place of its own in the queue", key)
+	s.places[l.QueuePos], s.places[l.PostedPos] = l.QueuePos > 0, l.PostedPos > 0
+	s.bytes += NeedsBytes(l.Needs)
 	return s.err == nil
+}
+
+func soundOrder(l *boardpb.Lease) bool {
+	distinct := slices.Compact(slices.Sorted(slices.Values(l.Needs)))
+	return Priority(l) <= LastPriority && len(l.Needs) <= MaxNeeds && len(distinct) == len(l.Needs) && (l.Posted || len(l.Needs) == 0) &&
+		!slices.ContainsFunc(l.Needs, func(key string) bool { return CheckKey(key) != "" })
 }
 
 func (s *soundness) messages() {

@@ -198,6 +198,7 @@ func (s *State) DropBoard(name string) {
 
 func (s *State) touch(b *board) {
 	s.touched[b.name] = b
+	s.followRetention(b)
 	if !b.isStale {
 		b.isStale = true
 		s.stale = append(s.stale, b)
@@ -222,11 +223,12 @@ type DeadlineKind uint8
 
 // The kinds, in the order in which they expire at one time.
 const (
-	DeadlineLease DeadlineKind = iota + 1 // a lease's own expiry; ID is the key
-	DeadlineDelay                         // a failed item may be claimed again; ID is the key
-	DeadlineLoop                          // a loop's silence, or the end of its window
-	DeadlineParts                         // a restore that nobody goes on with
-	DeadlineWait                          // the end of a claim's wait; ID is its number
+	DeadlineLease     DeadlineKind = iota + 1 // a lease's own expiry; ID is the key
+	DeadlineDelay                             // a failed item may be claimed again; ID is the key
+	DeadlineLoop                              // a loop's silence, or the end of its window
+	DeadlineParts                             // a restore that nobody goes on with
+	DeadlineWait                              // the end of a claim's wait; ID is its number
+	DeadlineRetention                         // done items that their namespace no longer keeps
 )
 
 func (d Deadline) before(o Deadline) bool {
@@ -251,7 +253,9 @@ func (s *State) Passed(e int64) bool {
 }
 
 // When is the board time at which a deadline has passed, if no other leadership begins.
-func (s *State) When(e int64) int64 { return max(e, min(s.cluster.GraceUntilMs, e+GraceCapMs)) }
+func (s *State) When(e int64) int64 { return when(s.cluster, e) }
+
+func when(c *boardpb.ClusterRecord, e int64) int64 { return max(e, min(c.GraceUntilMs, e+GraceCapMs)) }
 
 // AnyDue tells whether a deadline has passed, of whatever board.
 func (s *State) AnyDue() bool {

@@ -244,7 +244,7 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	sum := x.s.enc.entry(x.b.name, e)
 	next.add(e, sum)
 	x.head.liveBytes += EntryBytes(e)
-	for !keepAll && len(next.versions) > x.b.maxHistory() {
+	for !keepAll && !next.appended && len(next.versions) > x.b.maxHistory() {
 		x.dropOldest(next)
 	}
 	switch {
@@ -294,14 +294,9 @@ func (x *Txn) Lease(key string) *boardpb.Lease {
 // the number of live leases of the loops concerned is kept.
 func (x *Txn) PutLease(l *boardpb.Lease) {
 	old := x.Lease(l.Key)
-	ready := l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Posted && l.FreeTMs == 0
-	switch {
-	case !ready:
-		l.QueuePos = 0
-	case l.QueuePos == 0:
-		l.QueuePos = x.head.nextQueuePos
-		x.head.nextQueuePos++
-	}
+	x.notePosting(old, l)
+	x.linkNeeds(old, l)
+	x.placeInQueue(l)
 	if old == nil {
 		x.head.liveBytes += leaseOverhead
 	}
@@ -314,6 +309,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 		x.addHold(is, +1)
 	}
 	x.leases.put(l.Key, l, false)
+	x.updateDependents(old, l)
 }
 
 func holder(l *boardpb.Lease) string {
@@ -360,6 +356,14 @@ func (x *Txn) KeepOnlyNewest(key string) {
 
 // LoopCount is how many loops the board remembers.
 func (x *Txn) LoopCount() int { return x.b.loops.len() }
+
+// OldestEndedLoop is the id of the loop that ended longest ago, or "". What this Txn staged does not show.
+func (x *Txn) OldestEndedLoop() (id string) {
+	if at, found := x.b.endedLoops.Min(); found {
+		_, id = splitRevKey(at)
+	}
+	return id
+}
 
 // LoopByNonce finds the live loop a nonce of a principal opened.
 func (x *Txn) LoopByNonce(principal, nonce string) *boardpb.Loop {
@@ -446,16 +450,6 @@ func (x *Txn) rate(principal string) *boardpb.NoteRate {
 	}
 	r, _ := lookup(&x.rates, &x.b.rates, principal)
 	return &boardpb.NoteRate{Principal: principal, Count: r.GetCount(), Audited: r.GetAudited(), Summed: r.GetSummed()}
-}
-
-// NextQueued is the first claimable item of a namespace behind a position; 0 is none.
-// What this Txn staged does not show.
-func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
-	x.b.queues[s.Number].Ascend(after+1, func(p uint64, k string) bool {
-		pos, key = p, k
-		return false
-	})
-	return pos, key
 }
 
 // NewEvent is an event for Emit, NewResult the answer to the running command. Operations that run often

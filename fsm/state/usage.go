@@ -82,8 +82,9 @@ func (x *Txn) usageOf(s *Space) *boardpb.Usage {
 }
 
 // Use counts something in the namespace of a key, if it has one.
-func (x *Txn) Use(key string, count func(u *boardpb.Usage)) {
-	s := x.b.space(key)
+func (x *Txn) Use(key string, count func(u *boardpb.Usage)) { x.use(x.b.space(key), count) }
+
+func (x *Txn) use(s *Space, count func(u *boardpb.Usage)) {
 	if s == nil {
 		return
 	}
@@ -118,4 +119,27 @@ func (x *Txn) forgetUsage(schema *Schema) {
 		}
 		return true
 	})
+}
+
+// Backlogs are the unfinished lists of items, the one that was idle longest first. A list may span
+// namespaces, so they all stand in the usage of the first leased one. Callers must not change them.
+func (x *Txn) Backlogs() []*boardpb.Backlog {
+	if s := x.b.schema.firstLeased(); s != nil {
+		return x.usageOf(s).GetBacklogs()
+	}
+	return nil
+}
+
+// PutBacklogs replaces them.
+func (x *Txn) PutBacklogs(list []*boardpb.Backlog) {
+	x.use(x.b.schema.firstLeased(), func(u *boardpb.Usage) { u.Backlogs = list })
+}
+
+func (s *Schema) firstLeased() *Space {
+	for _, space := range s.spaces {
+		if space.Mode == boardpb.Mode_MODE_LEASED {
+			return space
+		}
+	}
+	return nil
 }

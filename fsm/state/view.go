@@ -202,6 +202,9 @@ func (b *Board) Settings() *boardpb.BoardSettings { return b.settings }
 func (b *Board) T() int64                         { return b.view.T() }
 func (b *Board) Wall() int64                      { return b.view.Wall() }
 
+// Cluster is the cluster's record. Callers must not change it.
+func (b *Board) Cluster() *boardpb.ClusterRecord { return b.view.cluster }
+
 // Counts are those of the namespaces, in the order of the table. Callers must not change them.
 func (b *Board) Counts() []*boardpb.NamespaceCounts { return b.counts }
 

@@ -3,6 +3,7 @@ package state
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/tidwall/btree"
 
@@ -233,7 +234,7 @@ func (x *Txn) ChangesWork() bool {
 		}
 	}
 	for i := range x.leases.list {
-		if classOf(x.b.lease(x.leases.list[i].key)) == classDelayed {
+		if isDelayed(x.b.lease(x.leases.list[i].key)) {
 			return true
 		}
 	}
@@ -264,10 +265,10 @@ func (x *Txn) Delayed() bool {
 	}
 	for i := range x.leases.list {
 		ch := &x.leases.list[i]
-		if classOf(x.b.lease(ch.key)) == classDelayed {
+		if isDelayed(x.b.lease(ch.key)) {
 			n--
 		}
-		if classOf(ch.v) == classDelayed {
+		if isDelayed(ch.v) {
 			n++
 		}
 	}
@@ -322,4 +323,14 @@ func ofOneKind(w *boardpb.Wait) bool {
 		}
 	}
 	return kinds == 1
+}
+
+// AwaitedByName tells whether a waiting claim names the key. What this Txn staged does not show.
+func (x *Txn) AwaitedByName(key string) (found bool) {
+	prefix := key + "\x00"
+	x.b.wanted.keys.Ascend(prefix, func(at string) bool {
+		found = strings.HasPrefix(at, prefix)
+		return false
+	})
+	return found
 }

@@ -1,0 +1,83 @@
+package board
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// toldWithoutIdentity stands in for the idempotency key of a command that has none.
+const toldWithoutIdentity = "\x00"
+
+// tellEndings returns the lost leases that the answer to this command reports, and notes that in the
+// loop, which must be a copy. Commands without a seq cannot acknowledge anything, so only the first of
+// them and its retries report an ending. The ending stays in the loop all the same: the process that keeps
+// the loop alive must still hear of it, even if its child's command came first.
+func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
+	c := x.Command()
+	if len(loop.Untold) == 0 || c.Seq > 0 || c.GetLoopKeepalive() != nil || !x.AtLevel(state.Level2) {
+		return loop.Untold
+	}
+	loop.Untold = slices.Clone(loop.Untold)
+	for i, e := range loop.Untold {
+		switch e.ToldKey {
+		case "":
+			countHeard(x, e)
+			loop.Untold[i] = state.CloneEnded(e)
+			loop.Untold[i].ToldKey = cmp.Or(c.IdempotencyKey, toldWithoutIdentity)
+			told = append(told, e)
+		case c.IdempotencyKey:
+			told = append(told, e)
+		}
+	}
+	return told
+}
+
+// notToldYet leaves out the endings that a command without a seq has reported.
+func notToldYet(endings []*boardpb.Ended) []*boardpb.Ended {
+	return slices.DeleteFunc(slices.Clone(endings), func(e *boardpb.Ended) bool { return e.ToldKey != "" })
+}
+
+// countHeard counts a holder that hears of an expiry for the first time. It was alive, so its lease
+// was too short.
+func countHeard(x *state.Txn, e *boardpb.Ended) {
+	if e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED && e.ToldSeq == 0 && e.ToldKey == "" {
+		x.Counters().LateRenewals++
+		x.Use(e.Key, func(u *boardpb.Usage) { u.Heard++ })
+	}
+}
+
+// describeLostLease adds to a refused generation how and when it ended, and what became of the item.
+func describeLostLease(x *state.Txn, r *boardpb.Result) {
+	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || r.YourGeneration == 0 || !x.AtLevel(state.Level2) {
+		return
+	}
+	l := x.Lease(r.Key)
+	if l.GetGeneration() == r.Generation { // a repeated answer may speak of an earlier holder
+		r.Status = state.Status(l)
+	}
+	for _, p := range l.GetPrevious() {
+		if p.Generation == r.YourGeneration {
+			r.YourLease = &boardpb.Ended{Key: r.Key, Generation: p.Generation, Cause: p.EndedBy, TMs: p.EndedTMs, WallMs: p.EndedWallMs}
+		}
+	}
+}
+
+// lostLeaseText words what describeLostLease added.
+func lostLeaseText(r *boardpb.Result) (text string) {
+	if e := r.YourLease; e != nil {
+		text = fmt.Sprintf("; your lease ended %s ago (%s)", span(r.TMs-e.TMs), endName(e.Cause))
+	}
+	switch r.Status {
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
+		text += "; " + r.Holder + " holds it now"
+	case boardpb.ItemStatus_ITEM_STATUS_DONE:
+		text += "; " + r.Holder + " has completed it"
+	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
+		text += "; it is parked"
+	}
+	return text
+}

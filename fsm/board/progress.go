@@ -1,0 +1,117 @@
+package board
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// parkedShown bounds the examples in a Progress; its counts are complete.
+const parkedShown = 10
+
+// Progress is how far the items of a pattern have got.
+type Progress struct {
+	Counts *boardpb.NamespaceCounts
+	Stuck  uint64           // blocked items that need a parked one, directly or through others
+	Parked []*boardpb.Lease // some parked items that match, or that stuck items need
+}
+
+// ProgressOf counts the items of a pattern. It looks at them one by one only if the pattern covers a part
+// of a namespace, or if the board has parked items.
+func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
+	p, spaces, r := itemPattern(b, pattern)
+	if r != nil {
+		return nil, r
+	}
+	out := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}}
+	anyParked := slices.ContainsFunc(b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Parked > 0 })
+	if coversAll(p, spaces) && !anyParked {
+		for _, space := range spaces {
+			addCounts(out.Counts, b.Counts()[space.Number])
+		}
+		return out, nil
+	}
+	finder := newStuckFinder(b)
+	b.Leases(p.Prefix(), func(key string, l *boardpb.Lease) bool {
+		if !p.Match(key) {
+			return strings.HasPrefix(key, p.Prefix())
+		}
+		state.CountItem(out.Counts, l, +1)
+		if !anyParked {
+			return true
+		}
+		cause := finder.cause(l)
+		if cause != nil && cause != l {
+			out.Stuck++
+		}
+		if cause != nil && len(out.Parked) < parkedShown && !slices.Contains(out.Parked, cause) {
+			out.Parked = append(out.Parked, cause)
+		}
+		return true
+	})
+	return out, nil
+}
+
+// Finished is a done item with the versions that hold its input and its result. Either one is nil if
+// there was none, or if it is gone.
+type Finished struct {
+	Lease                 *boardpb.Lease
+	Input, Result         *boardpb.Entry
+	InputGone, ResultGone bool
+}
+
+// Results returns the done items of a pattern in the order of their keys. next works as in List.
+func Results(b *state.Board, pattern string, limit uint32, after string) (items []Finished, next string, r *boardpb.Result) {
+	p, _, r := itemPattern(b, pattern)
+	if r == nil && after != "" {
+		r = checkAfter(state.CheckKey(after))
+	}
+	if r != nil {
+		return nil, "", r
+	}
+	page := newPage(limit, listDefault, listMax)
+	last, scanned := "", 0
+	b.Leases(start(p, after), func(key string, l *boardpb.Lease) bool {
+		if !strings.HasPrefix(key, p.Prefix()) {
+			return false
+		}
+		if l.State == done && p.Match(key) {
+			item := finished(b, l)
+			if !page.fits(len(key) + len(l.ResultRef) + len(item.Input.GetValue()) + len(item.Result.GetValue())) {
+				next = last
+				return false
+			}
+			items = append(items, item)
+		}
+		last = key
+		if scanned++; scanned == scanMost {
+			next = key
+		}
+		return next == ""
+	})
+	return items, next, nil
+}
+
+func finished(b *state.Board, l *boardpb.Lease) Finished {
+	item := Finished{Lease: l, Input: inputOf(l, b.Key(l.Key)), Result: b.EntryByRef(l.ResultRef)}
+	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil
+	if item.Input == item.Result {
+		item.Input = nil // it was claimed without having been posted
+	}
+	return item
+}
+
+// itemPattern parses the pattern of a read and finds its leased namespaces.
+func itemPattern(b *state.Board, text string) (state.Pattern, []*state.Space, *boardpb.Result) {
+	p, r := parsePattern("pattern", text)
+	if r != nil {
+		return p, nil, r
+	}
+	spaces, r := leasedSpaces(b.Schema(), p)
+	if r != nil {
+		return p, nil, Explain(r)
+	}
+	return p, spaces, nil
+}

@@ -1,0 +1,158 @@
+package board
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Purge removes finished items with their results, in one bounded step. If the pattern matches no items
+// but owned keys, it removes those keys instead.
+func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
+	pattern, _ := state.ParsePattern(o.Pattern) // checked before
+	p := purger{x: x, dryRun: o.DryRun, tally: &boardpb.Tally{}}
+	walk, consider := x.LeaseKeys, p.considerItem
+	if _, r := leasedSpaces(x.Schema(), pattern); r != nil {
+		if !slices.ContainsFunc(x.Schema().Meets(pattern), isOwned) {
+			return r
+		}
+		if !state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR) { // nobody else may delete any key of another owner
+			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "operator"}
+		}
+		walk, consider = x.EntryKeys, p.considerResult
+	}
+	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
+	scanned := 0
+	walk(start(pattern, o.After), func(key string) bool {
+		if !strings.HasPrefix(key, pattern.Prefix()) {
+			return false
+		}
+		if _, lock := state.PhaseOf(key); lock {
+			return true
+		}
+		if pattern.Match(key) {
+			consider(key, o)
+		}
+		if scanned++; scanned == state.PurgeScan || p.tally.Purged+p.tally.PurgedResults >= state.PurgePerStep {
+			out.Key = key
+		}
+		return out.Key == ""
+	})
+	return out
+}
+
+// RemoveExpired removes a bounded number of the done items that their namespaces no longer keep.
+func RemoveExpired(x *state.Txn) {
+	p := purger{x: x, tally: &boardpb.Tally{}}
+	for _, key := range x.Expired(state.ExpiredPerStep) {
+		p.removeItem(x.Lease(key), x.Space(key).KeepResults)
+	}
+}
+
+func isOwned(s *state.Space) bool { return s != nil && s.Mode == boardpb.Mode_MODE_OWNED }
+
+// purger removes keys and counts them.
+type purger struct {
+	x      *state.Txn
+	dryRun bool
+	tally  *boardpb.Tally
+}
+
+// oldEnough goes by wall time, because that is what the caller sees in listings.
+func (p purger) oldEnough(wallMs int64, o *boardpb.Purge) bool {
+	return max(0, p.x.Wall()-wallMs) >= o.OlderThanMs
+}
+
+func (p purger) considerItem(key string, o *boardpb.Purge) {
+	switch l := p.x.Lease(key); {
+	case l.State != o.State || !p.oldEnough(l.EndedWallMs, o):
+	case l.Dependents > 0:
+		p.tally.Needed++
+	default:
+		p.removeItem(l, o.KeepResults)
+	}
+}
+
+// considerResult removes an owned key if all the items that it was written for are in the wanted state.
+// What was written for no item, or for one that is gone, counts as done.
+func (p purger) considerResult(key string, o *boardpb.Purge) {
+	if e := p.x.Entry(key); o.KeepResults || !isOwned(p.x.Space(key)) || !live(e) || !p.oldEnough(e.WallMs, o) {
+		return
+	}
+	needed := false
+	for _, e := range p.x.Key(key).SinceDelete() {
+		itemState := done
+		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Entry(l.Key).GetDeleted()) {
+			itemState, needed = l.State, needed || l.Dependents > 0
+		}
+		if itemState != o.State {
+			return
+		}
+	}
+	if needed {
+		p.tally.Needed++
+		return
+	}
+	p.tally.PurgedResults++
+	p.remove(key)
+}
+
+func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {
+	if !keepResults {
+		for _, key := range resultKeys(p.x, l) {
+			p.tally.PurgedResults++
+			p.remove(key)
+		}
+	}
+	p.tally.Purged++
+	p.remove(l.Key)
+}
+
+// remove reports a purged key as deleted, so whoever mirrors the board from its feed stays right.
+func (p purger) remove(key string) {
+	p.tally.PurgedBytes += p.x.KeyBytes(key)
+	if p.dryRun {
+		return
+	}
+	ev := p.x.NewEvent()
+	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, ReasonPurged
+	ev.PriorVersion = p.x.Entry(key).GetVersion()
+	ev.Version = p.x.Remove(key)
+	p.x.Emit(ev)
+}
+
+// ReasonPurged marks the delete event of a key that left no tombstone.
+const ReasonPurged = "purged"
+
+// resultKeys lists the owned keys that hold the result or partial work of an item, and nothing else.
+func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
+	refs := []string{l.ResultRef}
+	for _, p := range l.Previous {
+		refs = append(refs, p.PartialRefs...)
+	}
+	forAnother := func(e *boardpb.Entry) bool { return e.ForClaim.GetKey() != l.Key }
+	for _, ref := range refs {
+		key, _, _ := strings.Cut(ref, "@")
+		if key != l.Key && live(x.Entry(key)) && isOwned(x.Space(key)) && !slices.Contains(keys, key) &&
+			!slices.ContainsFunc(x.Key(key).SinceDelete(), forAnother) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func checkPurge(o *boardpb.Purge) *boardpb.Result {
+	switch _, r := parsePattern("pattern", o.Pattern); {
+	case r != nil:
+		return r
+	case o.State != done && o.State != parked:
+		return bad("state", "only done or parked items can be purged; name one of the two")
+	case o.OlderThanMs < 0:
+		return bad("older_than_ms", "%d ms; give 0 or more", o.OlderThanMs)
+	case o.After != "":
+		return checkAfter(state.CheckKey(o.After))
+	}
+	return nil
+}

@@ -1,0 +1,140 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An item may need other items. While it is unfinished, it counts those that are not done (Unmet), and
+// each of them counts it (Dependents). PutLease keeps both numbers, so every operation that changes an
+// item unblocks or blocks its dependents in the same commit.
+
+// IsPrerequisite tells whether need, the record under one of the keys that l needs, is still the item
+// that l was posted with. An item posted later under that key is another one, so needs form no cycle.
+func IsPrerequisite(need, l *boardpb.Lease) bool {
+	return need.GetPosted() && need.PostedPos < l.PostedPos
+}
+
+// activeNeeds are the needs of an unfinished item.
+func activeNeeds(l *boardpb.Lease) []string {
+	if isDone(l) {
+		return nil
+	}
+	return l.GetNeeds()
+}
+
+// NeedsBytes is what the needs of an item count for against the board's cap.
+func NeedsBytes(needs []string) uint64 { return uint64(textBytes(needs) + needOverhead*len(needs)) }
+
+// linkNeeds counts an item among the dependents of its needs when it is posted or reopened, and takes
+// it out when it is finished or removed. l is nil for a record that goes.
+func (x *Txn) linkNeeds(old, l *boardpb.Lease) {
+	if len(old.GetNeeds()) != len(l.GetNeeds()) {
+		x.head.liveBytes += NeedsBytes(l.GetNeeds()) - NeedsBytes(old.GetNeeds())
+	}
+	switch was, is := len(activeNeeds(old)) > 0, len(activeNeeds(l)) > 0; {
+	case is && !was:
+		l.Unmet = x.addDependent(l, +1)
+	case was && !is:
+		x.addDependent(old, -1)
+		if l != nil {
+			l.Unmet = 0
+		}
+	}
+}
+
+func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
+	for _, key := range l.Needs {
+		need := x.Lease(key)
+		if !IsPrerequisite(need, l) {
+			continue
+		}
+		if !isDone(need) {
+			unmet++
+		}
+		next := CloneLease(need)
+		next.Dependents += uint32(n)
+		x.PutLease(next)
+	}
+	return unmet
+}
+
+// updateDependents tells the dependents of an item that it is done, or no longer done.
+func (x *Txn) updateDependents(old, l *boardpb.Lease) {
+	if l.Dependents == 0 || isDone(old) == isDone(l) {
+		return
+	}
+	x.Dependents(l, func(dependent *boardpb.Lease) bool {
+		next := CloneLease(dependent)
+		if isDone(l) {
+			next.Unmet--
+		} else {
+			next.Unmet++
+		}
+		if Status(next) != Status(dependent) {
+			next.Rev = x.Rev()
+		}
+		x.PutLease(next)
+		return true
+	})
+}
+
+// Dependents calls each for the unfinished items that need l, in the order of their keys. Items that
+// this Txn posted or reopened do not show.
+func (x *Txn) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
+	prefix := l.Key + "\x00"
+	x.b.neededBy.Ascend(prefix, func(pair string) bool {
+		key, found := strings.CutPrefix(pair, prefix)
+		if !found {
+			return false
+		}
+		dependent := x.Lease(key)
+		return len(activeNeeds(dependent)) == 0 || !IsPrerequisite(l, dependent) || each(dependent)
+	})
+}
+
+// followNeeds keeps the index from prerequisites to unfinished dependents.
+func (b *board) followNeeds(key string, old, l *boardpb.Lease) {
+	was, is := activeNeeds(old), activeNeeds(l)
+	if len(was) == len(is) {
+		return // no commit replaces one list of needs by another
+	}
+	for _, need := range was {
+		b.neededBy.Delete(need + "\x00" + key)
+	}
+	for _, need := range is {
+		b.neededBy.Insert(need + "\x00" + key)
+	}
+}
+
+// miscountedNeeds calls each for the items whose Unmet or Dependents is not what the other records imply.
+func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents uint32)) {
+	unmet, dependents := map[string]uint32{}, map[string]uint32{}
+	b.neededBy.Scan(func(pair string) bool {
+		needKey, key, _ := strings.Cut(pair, "\x00")
+		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
+			dependents[needKey]++
+			if !isDone(need) {
+				unmet[key]++
+			}
+		}
+		return true
+	})
+	b.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+		if l := r.newest().now; l.Unmet != unmet[key] || l.Dependents != dependents[key] {
+			each(l, unmet[key], dependents[key])
+		}
+		return true
+	})
+}
+
+// RecountNeeds corrects Unmet and Dependents in a fork, before anything else is staged. A change of
+// those numbers alone leaves no earlier state behind, so a fork of the past starts with later ones.
+func (x *Txn) RecountNeeds() {
+	x.b.miscountedNeeds(func(l *boardpb.Lease, unmet, dependents uint32) {
+		next := CloneLease(l)
+		next.Unmet, next.Dependents = unmet, dependents
+		x.PutLease(next)
+	})
+}

@@ -1,0 +1,125 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A claim whose pattern covers only a part of a namespace gets a queue of its own, so it does not have
+// to look at the items that it cannot take. The first such claim builds the queue from the keys with
+// the pattern's prefix, and commits keep it current. These queues are a cache: they give the same
+// answers whenever they were built, so nodes need not agree on which ones exist.
+const (
+	maxPatternQueues = 2 * MaxBoardWaits
+	// A queue goes when this many changes more than the board has items went by without a claim:
+	// keeping it current has then cost more than building it again.
+	patternQueueIdle = 4096
+	// Overlapping patterns hold an item several times. Together they may hold this many times the board's items.
+	patternQueueCopies = 8
+)
+
+type patternQueue struct {
+	pattern Pattern
+	ready   readyQueue
+	counts  boardpb.NamespaceCounts
+	used    uint64 // the cache's clock at the last claim
+}
+
+type patternQueues struct {
+	all      []*patternQueue
+	byPrefix map[string][]*patternQueue
+	lengths  []int  // of those prefixes, rising
+	clock    uint64 // counts changes and claims
+	swept    uint64 // the clock at the last sweep
+}
+
+// FirstMatching is the key of the most urgent ready item of a pattern behind a position, or "". It also
+// returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
+func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardpb.NamespaceCounts) {
+	q := x.b.patternQueue(p)
+	_, key = q.ready.first(after)
+	return key, &q.counts
+}
+
+func (b *board) patternQueue(p Pattern) *patternQueue {
+	c, prefix := &b.patterns, p.Prefix()
+	c.clock++
+	for _, q := range c.byPrefix[prefix] {
+		if q.pattern.text == p.text {
+			q.used = c.clock
+			return q
+		}
+	}
+	q := &patternQueue{pattern: p, used: c.clock}
+	b.leases.index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
+		if p.Match(key) && b.space(key) != nil {
+			q.follow(r.newest().now, +1)
+		}
+		return strings.HasPrefix(key, prefix)
+	})
+	c.clock += q.counts.Ready / patternQueueCopies // large queues bring the next sweep nearer
+	c.sweep(b.leases.len())
+	q.used = c.clock
+	c.add(q)
+	return q
+}
+
+func (q *patternQueue) follow(l *boardpb.Lease, sign int) {
+	CountItem(&q.counts, l, sign)
+	switch {
+	case l.QueuePos == 0:
+	case sign > 0:
+		q.ready.add(l)
+	default:
+		q.ready.remove(l)
+	}
+}
+
+func (c *patternQueues) add(q *patternQueue) {
+	if c.byPrefix == nil {
+		c.byPrefix = map[string][]*patternQueue{}
+	}
+	prefix := q.pattern.Prefix()
+	c.all, c.byPrefix[prefix] = append(c.all, q), append(c.byPrefix[prefix], q)
+	if at, found := slices.BinarySearch(c.lengths, len(prefix)); !found {
+		c.lengths = slices.Insert(c.lengths, at, len(prefix))
+	}
+}
+
+// follow adds a lease record to the queues that match it, or with sign -1 takes it out.
+func (c *patternQueues) follow(l *boardpb.Lease, sign, items int) {
+	if len(c.all) == 0 {
+		return
+	}
+	for _, n := range c.lengths {
+		if n > len(l.Key) {
+			break
+		}
+		for _, q := range c.byPrefix[l.Key[:n]] {
+			if q.pattern.Match(l.Key) {
+				q.follow(l, sign)
+			}
+		}
+	}
+	c.clock++
+	c.sweep(items)
+}
+
+// sweep now and then drops the idle queues, and the least recently used ones beyond the bounds.
+func (c *patternQueues) sweep(items int) {
+	if c.clock-c.swept < patternQueueIdle && len(c.all) < 2*maxPatternQueues {
+		return
+	}
+	all := c.all
+	slices.SortFunc(all, func(a, b *patternQueue) int { return int(b.used - a.used) })
+	*c = patternQueues{clock: c.clock, swept: c.clock}
+	room := patternQueueCopies * items
+	for _, q := range all[:min(len(all), maxPatternQueues)] {
+		if room -= int(q.counts.Ready); room < 0 || c.clock-q.used > uint64(items+patternQueueIdle) {
+			return
+		}
+		c.add(q)
+	}
+}

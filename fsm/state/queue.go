@@ -1,0 +1,193 @@
+package state
+
+import (
+	"cmp"
+
+	"github.com/tidwall/btree"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts,
+// listings and explanations all ask it, so they cannot disagree. A delay lasts until a commit ends it.
+func Status(l *boardpb.Lease) boardpb.ItemStatus {
+	switch {
+	case l == nil:
+	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
+		return boardpb.ItemStatus_ITEM_STATUS_HELD
+	case l.State == boardpb.LeaseState_LEASE_STATE_PARKED:
+		return boardpb.ItemStatus_ITEM_STATUS_PARKED
+	case l.State == boardpb.LeaseState_LEASE_STATE_DONE:
+		return boardpb.ItemStatus_ITEM_STATUS_DONE
+	case l.Unmet > 0:
+		return boardpb.ItemStatus_ITEM_STATUS_BLOCKED
+	case l.FreeTMs > 0:
+		return boardpb.ItemStatus_ITEM_STATUS_DELAYED
+	case l.Posted:
+		return boardpb.ItemStatus_ITEM_STATUS_READY
+	}
+	return boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
+}
+
+func isReady(l *boardpb.Lease) bool   { return Status(l) == boardpb.ItemStatus_ITEM_STATUS_READY }
+func isDelayed(l *boardpb.Lease) bool { return Status(l) == boardpb.ItemStatus_ITEM_STATUS_DELAYED }
+func isDone(l *boardpb.Lease) bool    { return Status(l) == boardpb.ItemStatus_ITEM_STATUS_DONE }
+
+// countLease adds one lease to the count of its status, or with sign -1 takes it away.
+func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
+	n := uint64(sign) // -1 wraps, and adding it subtracts
+	switch Status(l) {
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
+		c.Held += n
+	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
+		c.Parked += n
+	case boardpb.ItemStatus_ITEM_STATUS_DONE:
+		c.Done += n
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		c.Blocked += n
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		c.Delayed += n
+	case boardpb.ItemStatus_ITEM_STATUS_READY:
+		c.Ready += n
+	}
+}
+
+// CountItem adds an item to the counts of a pattern, or with sign -1 takes it away.
+func CountItem(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
+	countLease(c, l, sign)
+	if l.Posted {
+		c.Entries += uint64(sign)
+	}
+}
+
+// Priority is that of an item, from 0 (first) to LastPriority.
+func Priority(l *boardpb.Lease) uint32 {
+	if l == nil || l.Priority == nil {
+		return DefaultPriority
+	}
+	return *l.Priority
+}
+
+// CompareQueued orders ready items as claims take them.
+func CompareQueued(a, b *boardpb.Lease) int {
+	return cmp.Or(cmp.Compare(Priority(a), Priority(b)), cmp.Compare(a.GetQueuePos(), b.GetQueuePos()))
+}
+
+// readyQueue holds the keys of ready items by priority and position.
+type readyQueue struct {
+	byPriority []btree.Map[uint64, string] // nil until the first item: most namespaces never have one
+}
+
+func (q *readyQueue) add(l *boardpb.Lease) {
+	if q.byPriority == nil {
+		q.byPriority = make([]btree.Map[uint64, string], LastPriority+1)
+	}
+	q.byPriority[Priority(l)].Set(l.QueuePos, l.Key)
+}
+
+func (q *readyQueue) remove(l *boardpb.Lease) {
+	if q.byPriority != nil {
+		q.byPriority[Priority(l)].Delete(l.QueuePos)
+	}
+}
+
+// first is the most urgent item behind a position; pos 0 means that there is none.
+func (q *readyQueue) first(after uint64) (pos uint64, key string) {
+	for i := 0; i < len(q.byPriority) && pos == 0; i++ {
+		q.byPriority[i].Ascend(after+1, func(p uint64, k string) bool {
+			pos, key = p, k
+			return false
+		})
+	}
+	return pos, key
+}
+
+// NextQueued is the first ready item of a namespace behind a position; 0 is none.
+// What this Txn staged does not show.
+func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
+	return x.b.queues[s.Number].first(after)
+}
+
+// indexItem enters a lease record into the orders that depend on the table of namespaces.
+func (b *board) indexItem(l *boardpb.Lease) {
+	space := b.space(l.Key)
+	if space == nil {
+		return
+	}
+	if l.QueuePos > 0 {
+		b.queues[space.Number].add(l)
+	}
+	if space.expires(l) {
+		b.expiring[space.Number].Insert(revKey(l.Rev, l.Key))
+	}
+	b.patterns.follow(l, +1, b.leases.len())
+}
+
+// unindexItem undoes indexItem.
+func (b *board) unindexItem(l *boardpb.Lease) {
+	space := b.space(l.Key)
+	if space == nil {
+		return
+	}
+	if l.QueuePos > 0 {
+		b.queues[space.Number].remove(l)
+	}
+	if space.expires(l) {
+		b.expiring[space.Number].Delete(revKey(l.Rev, l.Key))
+	}
+	b.patterns.follow(l, -1, b.leases.len())
+}
+
+// notePosting fills in what belongs to one posting of a key, and clears it when the item is deleted.
+func (x *Txn) notePosting(old, l *boardpb.Lease) {
+	switch {
+	case !l.Posted:
+		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents = 0, 0, nil, nil, 0
+	case !old.GetPosted() && x.AtLevel(Level2):
+		l.PostedVersion, l.PostedPos = x.Entry(l.Key).GetVersion(), x.takeQueuePos()
+		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
+			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // that was the item deleted before this one
+		}
+	}
+}
+
+// placeInQueue gives a ready item its position. An item that nobody has tried keeps its place in the
+// order of posting, however long it was delayed or blocked. One that comes back goes to the end.
+func (x *Txn) placeInQueue(l *boardpb.Lease) {
+	switch {
+	case !isReady(l):
+		l.QueuePos = 0
+	case l.QueuePos > 0:
+	case l.PostedPos > 0 && l.Attempts == 0 && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED:
+		l.QueuePos = l.PostedPos
+	default:
+		l.QueuePos = x.takeQueuePos()
+	}
+}
+
+func (x *Txn) takeQueuePos() uint64 {
+	x.head.nextQueuePos++
+	return x.head.nextQueuePos - 1
+}
+
+// PostedVersion is the version of a key that posted its item. An item from feature level 1 does not
+// record it: there it is the first version since the key was last deleted, or one that is no longer kept.
+func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
+	if !l.GetPosted() || l.PostedVersion > 0 || k == nil || k.Newest().Deleted {
+		return l.GetPostedVersion()
+	}
+	i := k.Find(k.deleted + 1)
+	if i == 0 && !k.versions[0].First && k.versions[0].Generation > 0 {
+		return k.versions[0].Version - 1 // the oldest one that is left was written by a holder
+	}
+	return k.versions[i].Version
+}
+
+// DueItems calls each for the leases and delays of this board whose deadline has passed, the oldest first.
+// What this Txn staged does not show.
+func (x *Txn) DueItems(each func(Deadline) bool) {
+	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && each(d) })
+}
+
+// When is the board time at which a deadline has passed, if no other leadership begins.
+func (b *Board) When(e int64) int64 { return when(b.view.cluster, e) }

@@ -1,0 +1,114 @@
+package state
+
+import (
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// overdue is a deadline that has always passed, even during the grace after an election.
+const overdue = -GraceCapMs
+
+// retains tells whether the namespace limits how many done items stay, or for how long.
+func (s *Space) retains() bool { return s.KeepDone > 0 || s.KeepDoneMs > 0 }
+
+// expires tells whether the retention of the namespace applies to an item. It spares one whose
+// result another item is still going to need.
+func (s *Space) expires(l *boardpb.Lease) bool {
+	return s.retains() && isDone(l) && l.Dependents == 0 && l.ExpectedDependents == 0
+}
+
+// expiry is when a done item goes, if it is the oldest of count such items.
+func (s *Space) expiry(l *boardpb.Lease, count int) int64 {
+	switch {
+	case s.KeepDone > 0 && count > int(s.KeepDone):
+		return overdue
+	case s.KeepDoneMs > 0:
+		return l.EndedTMs + s.KeepDoneMs
+	}
+	return math.MaxInt64
+}
+
+// followRetention moves the board's deadline for removing done items. A closed board stays as it is.
+func (s *State) followRetention(b *board) {
+	var next Deadline
+	for _, space := range b.schema.retaining {
+		done := &b.expiring[space.Number]
+		oldest, found := done.Min()
+		if !found || b.head.closedRev > 0 {
+			continue
+		}
+		_, key := splitRevKey(oldest)
+		if t := space.expiry(b.lease(key), done.Len()); t != math.MaxInt64 && (next.Kind == 0 || t < next.T) {
+			next = Deadline{T: t, Board: b.name, Kind: DeadlineRetention}
+		}
+	}
+	if next == b.retention {
+		return
+	}
+	s.deadlines.Delete(b.retention)
+	if b.retention = next; next.Kind != 0 {
+		s.deadlines.Set(next)
+	}
+}
+
+// RetentionDue tells whether a board has done items that its namespaces no longer keep.
+func (s *State) RetentionDue(board string) bool {
+	d := s.boards[board].retention
+	return d.Kind != 0 && s.Passed(d.T)
+}
+
+// Expired lists up to limit done items that their namespaces no longer keep, the oldest first.
+// What this Txn staged does not show.
+func (x *Txn) Expired(limit int) (keys []string) {
+	for _, space := range x.b.schema.retaining {
+		count := x.b.expiring[space.Number].Len()
+		x.b.expiring[space.Number].Scan(func(at string) bool {
+			_, key := splitRevKey(at)
+			if t := space.expiry(x.b.lease(key), count); len(keys) == limit || t == math.MaxInt64 || !x.Passed(t) {
+				return false
+			}
+			keys, count = append(keys, key), count-1
+			return true
+		})
+	}
+	return keys
+}
+
+// KeyBytes is what the versions and the lease record of a key count for against the board's cap.
+func (x *Txn) KeyBytes(key string) (n uint64) {
+	if k := x.Key(key); k != nil {
+		for _, e := range k.versions {
+			n += EntryBytes(e)
+		}
+	}
+	if l := x.Lease(key); l != nil {
+		n += leaseOverhead + x.pastBytes(key) + NeedsBytes(l.Needs)
+	}
+	return n
+}
+
+// Remove forgets a key that nobody holds or needs, with all its history, and leaves no tombstone. It
+// returns the version that a tombstone would have had. The key's numbers raise the board's floors, so
+// none of them is given again.
+func (x *Txn) Remove(key string) (version uint64) {
+	version = x.NextVersion(key)
+	if e := x.Entry(key); e != nil && !e.Deleted {
+		x.head.keys--
+	}
+	x.linkNeeds(x.Lease(key), nil)
+	x.forget(key, x.Rev())
+	x.head.versionFloor = max(x.head.versionFloor, version)
+	return version
+}
+
+// LeaseKeys calls each for the keys with a lease record, in order from one key on.
+// What this Txn staged does not show.
+func (x *Txn) LeaseKeys(from string, each func(key string) bool) {
+	x.b.leases.index.Ascend(from, func(key string, _ *Record[*leaseRecord]) bool { return each(key) })
+}
+
+// EntryKeys is LeaseKeys for the keys with versions.
+func (x *Txn) EntryKeys(from string, each func(key string) bool) {
+	x.b.entries.index.Ascend(from, func(key string, _ *Record[*Key]) bool { return each(key) })
+}
