@@ -100,6 +100,8 @@ func (m *machine) manage(c *boardpb.Command) *boardpb.Result {
 		return board.CredentialPut(s, c, o.CredentialPut)
 	case *boardpb.Command_CredentialRevoke:
 		return board.CredentialRevoke(s, c, o.CredentialRevoke)
+	case *boardpb.Command_ForgetLanes:
+		return board.ForgetLanes(s, c, o.ForgetLanes)
 	}
 	panic(fmt.Sprintf("fsm: no case for %T", c.Op))
 }

@@ -82,6 +82,7 @@ func permissions() map[string]string {
 		"lead": "system", "tick": "system", "level": "system", "node_put": "system", "node_drop": "system", "receipts": "system",
 		"cluster_set": "operator", "board_create": "operator", "board_set": "operator", "board_compact": "operator",
 		"board_delete": "operator", "board_close": "operator", "board_fork": "operator", "restore_part": "operator", "board_restore": "operator", "credential_put": "operator", "credential_revoke": "operator", "force_release": "operator",
+		"forget_lanes": "worker orchestrator supervisor operator digester observer",
 		"reopen":       "orchestrator operator",
 		"purge":        "orchestrator operator",
 		"enqueue":      "any",

@@ -35,6 +35,8 @@ func needsLevel2(c *boardpb.Command) bool {
 		return o.Fail.GetPark()
 	case *boardpb.Command_Txn:
 		return slices.ContainsFunc(o.Txn.GetOps(), func(op *boardpb.TxnOp) bool { return op.GetFail().GetPark() })
+	case *boardpb.Command_ForgetLanes:
+		return true
 	case *boardpb.Command_BoardCreate:
 		return setsRetention(o.BoardCreate.GetSettings())
 	case *boardpb.Command_BoardSet:

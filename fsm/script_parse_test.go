@@ -288,6 +288,8 @@ func (s *script) operation(cmd *boardpb.Command, c *call) {
 		cmd.Op = &boardpb.Command_CredentialPut{CredentialPut: credentialOf(c)}
 	case "credential.revoke":
 		cmd.Op = &boardpb.Command_CredentialRevoke{CredentialRevoke: &boardpb.CredentialRevoke{Id: c.word("id")}}
+	case "lanes.forget":
+		cmd.Op = &boardpb.Command_ForgetLanes{ForgetLanes: &boardpb.ForgetLanes{Board: c.maybe(), Lanes: c.list("lanes")}}
 	case "board.delete":
 		cmd.Op = &boardpb.Command_BoardDelete{BoardDelete: &boardpb.BoardDelete{Name: c.word("name")}}
 	case "loop.open":

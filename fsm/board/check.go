@@ -41,6 +41,8 @@ func Check(c *boardpb.Command) *boardpb.Result {
 		return checkBoard(o.BoardDelete.Name, nil, false)
 	case *boardpb.Command_CredentialPut:
 		return checkCredential(o.CredentialPut)
+	case *boardpb.Command_ForgetLanes:
+		return checkForgetLanes(o.ForgetLanes)
 	case *boardpb.Command_LoopOpen:
 		return checkOpen(o.LoopOpen)
 	case *boardpb.Command_LoopKeepalive:
@@ -200,7 +202,7 @@ func isClusterOp(c *boardpb.Command) bool {
 		*boardpb.Command_NodeDrop, *boardpb.Command_ClusterSet, *boardpb.Command_BoardCreate,
 		*boardpb.Command_BoardSet, *boardpb.Command_BoardCompact, *boardpb.Command_BoardDelete,
 		*boardpb.Command_BoardClose, *boardpb.Command_BoardFork, *boardpb.Command_RestorePart, *boardpb.Command_BoardRestore,
-		*boardpb.Command_CredentialPut, *boardpb.Command_CredentialRevoke:
+		*boardpb.Command_CredentialPut, *boardpb.Command_CredentialRevoke, *boardpb.Command_ForgetLanes:
 		return true
 	}
 	return false

@@ -75,6 +75,10 @@ func keyed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 	if k := x.Kept(idempotencyID(me, c.IdempotencyKey)); k != nil && !lapsed(k) && !planted.Bug("M5") {
 		return again(x, k, hash)
 	}
+	lane := laneOf(x, c)
+	if r := superseded(x, c, lane); r != nil {
+		return r
+	}
 	board, own := x.IdemCount(me)
 	oldest, mine := x.OldestIdem(me, 4)
 	// A few that lapsed go with every new one, so the memory never grows past its use.
@@ -87,11 +91,20 @@ func keyed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 			}
 		}
 	}
+	ownLimit, boardLimit := state.IdemPerPrincipal, state.IdemPerBoard
+	if lane != "" {
+		if len(x.KeptIDs(lane, lane, 1)) > 0 {
+			return nil // the answer takes the place of an earlier one
+		}
+		ownLimit, boardLimit = laneHeadroom*ownLimit, laneHeadroom*boardLimit
+	}
+	// Lanes can lift a count above its limit. A key that lapsed still makes room for a new one.
+	madeRoom := func(k *boardpb.Kept) bool { return x.AtLevel(state.Level2) && lapsed(k) }
 	switch {
-	case own >= state.IdemPerPrincipal:
-		return tooManyKeys(x, own, state.IdemPerPrincipal, mine[0])
-	case board >= state.IdemPerBoard:
-		return tooManyKeys(x, board, state.IdemPerBoard, oldest[0])
+	case own >= ownLimit && !madeRoom(mine[0]):
+		return tooManyKeys(x, own, ownLimit, mine[0])
+	case board >= boardLimit && !madeRoom(oldest[0]):
+		return tooManyKeys(x, board, boardLimit, oldest[0])
 	}
 	return nil
 }
@@ -197,6 +210,7 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	if c.Seq > 0 {
 		x.PutAnswer(c.Loop, c.Seq, k)
 	} else {
+		advanceLane(x, id, r)
 		x.PutKept(k)
 	}
 }

@@ -56,7 +56,7 @@ func permit(c *boardpb.Command) (missing string) {
 		return ""
 	}
 	for _, r := range a.GetRoles() {
-		if r != boardpb.Role_ROLE_UNSPECIFIED && looks(c) {
+		if r != boardpb.Role_ROLE_UNSPECIFIED && (looks(c) || c.GetForgetLanes() != nil) {
 			return ""
 		}
 		if r != boardpb.Role_ROLE_OBSERVER && r != boardpb.Role_ROLE_UNSPECIFIED {
@@ -80,7 +80,11 @@ func Permit(c *boardpb.Command) *boardpb.Result {
 // being an operator, or answers nil. It comes before everything: until then nothing may count for the
 // one who was named.
 func MayAct(cluster *boardpb.ClusterRecord, c *boardpb.Command) *boardpb.Result {
-	if c.Actor.GetCredential() != "" {
+	if c.GetForgetLanes() != nil {
+		if r := Holds(cluster, c.Actor); r != nil {
+			return r
+		}
+	} else if c.Actor.GetCredential() != "" {
 		if r := Admit(cluster, c.Actor, reachOf(c)); r != nil {
 			return r
 		}

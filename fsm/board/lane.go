@@ -1,0 +1,102 @@
+package board
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A lane is a series of idempotency keys that a client uses one after the other. A key of a lane is
+// "lane:", 24 hex digits that name the lane, ":", and a counter of 12 hex digits. By sending a key the
+// client says that it will never ask for the answers to lower ones. The board therefore keeps one
+// answer for each lane, and that answer also stops delayed copies of the earlier commands.
+//
+// Below feature level 2 these are ordinary keys, so a client need not know the level.
+const (
+	lanePrefix   = "lane:"
+	laneBytes    = len(lanePrefix) + 24 + len(":")
+	laneKeyBytes = laneBytes + 12
+
+	// laneHeadroom multiplies the limits on keys for a new lane, so that keys which callers chose
+	// cannot lock out the writes that name none.
+	laneHeadroom = 2
+	// A board asks clients to forget their lanes once a tenth of a limit is used. Below that, a
+	// short-lived client saves the extra commit.
+	crowdedDivisor = 10
+	// dropsPerLane bounds the work of one command. Only a lane from level 1 has several answers.
+	dropsPerLane      = 4
+	maxForgottenLanes = 256
+)
+
+func isLane(s string) bool {
+	return len(s) == laneBytes && strings.HasPrefix(s, lanePrefix) && s[laneBytes-1] == ':' && onlyHexDigits(s[len(lanePrefix):laneBytes-1])
+}
+
+func onlyHexDigits(s string) bool { return strings.TrimLeft(s, "0123456789abcdef") == "" }
+
+// laneOf is the prefix that the ids of all answers in the command's lane share, or "" if it has no lane.
+func laneOf(x *state.Txn, c *boardpb.Command) string {
+	key := c.IdempotencyKey
+	if len(key) != laneKeyBytes || !x.AtLevel(state.Level2) || !isLane(key[:laneBytes]) || !onlyHexDigits(key[laneBytes:]) {
+		return ""
+	}
+	return idempotencyID(state.Principal(c.Actor), key[:laneBytes])
+}
+
+// superseded refuses a command whose lane has moved on.
+func superseded(x *state.Txn, c *boardpb.Command, lane string) *boardpb.Result {
+	if lane == "" || len(x.KeptIDs(lane, identityOf(c)+"\x00", 1)) == 0 {
+		return nil
+	}
+	return &boardpb.Result{Code: boardpb.Code_CODE_EXPIRED_REQUEST, Field: "idempotency_key",
+		Message: "a later key of this lane was used, so this command does not run and its first answer is gone",
+		Hint:    "to repeat a command later, send it under an idempotency key of your own"}
+}
+
+// advanceLane drops the answers that the one under id replaces.
+func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
+	c := x.Command()
+	lane := laneOf(x, c)
+	if lane == "" {
+		return
+	}
+	for _, earlier := range x.KeptIDs(lane, lane, dropsPerLane) {
+		if earlier < id {
+			x.DropKept(earlier)
+		}
+	}
+	board, own := x.IdemCount(state.Principal(c.Actor))
+	r.ForgetLane = own >= state.IdemPerPrincipal/crowdedDivisor || board >= state.IdemPerBoard/crowdedDivisor
+}
+
+// ForgetLanes drops the last answers of lanes of the caller. It takes no rev, and it answers the same
+// whether or not the board and the lanes exist, so it needs no access to the board.
+func ForgetLanes(s *state.State, c *boardpb.Command, o *boardpb.ForgetLanes) *boardpb.Result {
+	if !s.AtLevel(state.Level2) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Message: "lanes need feature level 2", Hint: "let their keys lapse"}
+	}
+	if o.Board == state.ClusterBoard || s.BoardExists(o.Board) {
+		x := s.BeginTxn(o.Board, c)
+		for _, name := range o.Lanes {
+			lane := idempotencyID(state.Principal(c.Actor), name)
+			for _, id := range x.KeptIDs(lane, lane, dropsPerLane) {
+				x.DropKept(id)
+			}
+		}
+		x.Commit()
+	}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+}
+
+func checkForgetLanes(o *boardpb.ForgetLanes) *boardpb.Result {
+	if len(o.Lanes) > maxForgottenLanes {
+		return bad("lanes", "%d lanes, at most %d in one command", len(o.Lanes), maxForgottenLanes)
+	}
+	for _, name := range o.Lanes {
+		if !isLane(name) {
+			return bad("lanes", "%+q is not a lane: give its key without the counter", clip(name))
+		}
+	}
+	return nil
+}
