@@ -125,13 +125,14 @@ func TestAnyCommandThatDecodesIsAnswered(t *testing.T) {
 		}
 		apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
 		now = 60_000
+		apply(levelOf(rapid.Uint32Range(1, MaxLevel).Draw(t, "level")))
 		apply(&boardpb.Command{Board: "default", Actor: m.actor("w1"), Entropy: 42, Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{Nonce: "n"}}})
 		apply(&boardpb.Command{Board: "default", Actor: m.actor("w1"), Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: "claims/a", Value: []byte("1")}}})
 		for range rapid.IntRange(1, 25).Draw(t, "commands") {
 			now += rapid.SampledFrom([]int64{0, 1, 5_000, 100_000, 4_000_000}).Draw(t, "time")
 			c := &boardpb.Command{}
 			anything(t, c.ProtoReflect(), 4)
-			if c.Op == nil {
+			if c.Op == nil || c.GetLevel().GetLevel() > MaxLevel { // both stop the node
 				continue
 			}
 			if c.Actor == nil || c.Actor.Principal == "" {

@@ -18,6 +18,10 @@ import (
 // Format is the format of batches and snapshots that this binary writes.
 const Format = state.Format
 
+// LevelFormat is the format of a batch that raises the feature level. Its encoding is that of Format.
+// The other number stops a binary of level 1, which would refuse the command and go on with old rules.
+const LevelFormat = Format + 1
+
 // MaxLevel is the highest feature level this binary knows.
 const MaxLevel = state.Level2
 
@@ -140,9 +144,9 @@ func (f *FSM) apply(l *raft.Log) *Applied {
 	if err != nil {
 		return f.fatal(fmt.Errorf("entry %d (term %d) is no batch of commands: %w", l.Index, l.Term, err))
 	}
-	if batch.Format != Format {
+	if batch.Format != Format && batch.Format != LevelFormat {
 		return f.fatal(fmt.Errorf("entry %d has format %d, this binary knows %d: it is older than what wrote the entry; upgrade it",
-			l.Index, batch.Format, Format))
+			l.Index, batch.Format, LevelFormat))
 	}
 	if batch.GetStamp().GetTerm() != l.Term {
 		if f.opts.Trace != nil {

@@ -33,7 +33,7 @@ func TestP11ARefusalIsAResultAndWhatStopsTheNodeIsToldToIt(t *testing.T) {
 	var fatal error
 	f := New(Options{Fatal: func(err error) { fatal = err }})
 	before := f.View()
-	for _, data := range [][]byte{[]byte("no batch"), mustMarshal(t, &boardpb.Batch{Format: Format + 1, Stamp: &boardpb.Stamp{Term: 1}}),
+	for _, data := range [][]byte{[]byte("no batch"), mustMarshal(t, &boardpb.Batch{Format: LevelFormat + 1, Stamp: &boardpb.Stamp{Term: 1}}),
 		mustMarshal(t, &boardpb.Batch{Format: Format, Stamp: &boardpb.Stamp{Term: 1}, Commands: []*boardpb.Command{{Board: "default"}}})} {
 		fatal = nil
 		f = New(Options{Fatal: func(err error) { fatal = err }})

@@ -29,14 +29,23 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 
 func needsLevel2(c *boardpb.Command) bool {
 	switch o := c.GetOp().(type) {
-	case *boardpb.Command_Enqueue, *boardpb.Command_Purge:
+	case *boardpb.Command_Enqueue, *boardpb.Command_Purge, *boardpb.Command_ForgetLanes:
 		return true
 	case *boardpb.Command_Fail:
 		return o.Fail.GetPark()
 	case *boardpb.Command_Txn:
-		return slices.ContainsFunc(o.Txn.GetOps(), func(op *boardpb.TxnOp) bool { return op.GetFail().GetPark() })
-	case *boardpb.Command_ForgetLanes:
-		return true
+		return slices.ContainsFunc(o.Txn.GetOps(), func(op *boardpb.TxnOp) bool {
+			return op.GetFail().GetPark() || op.GetRelease().GetRefund() || op.GetClaim().GetConfirmMs() != 0
+		})
+	case *boardpb.Command_Claim:
+		return o.Claim.GetConfirmMs() != 0
+	case *boardpb.Command_ClaimNext:
+		return o.ClaimNext.GetConfirmMs() != 0
+	case *boardpb.Command_Release:
+		return o.Release.GetRefund()
+	case *boardpb.Command_LoopKeepalive:
+		return o.LoopKeepalive.GetAcknowledge() ||
+			slices.ContainsFunc(o.LoopKeepalive.GetLoops(), func(l *boardpb.LoopRenewal) bool { return l.GetTtlMs() != 0 })
 	case *boardpb.Command_BoardCreate:
 		return setsRetention(o.BoardCreate.GetSettings())
 	case *boardpb.Command_BoardSet:

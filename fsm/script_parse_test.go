@@ -93,7 +93,7 @@ type call struct {
 
 func newCall(toks []string) *call {
 	c := &call{opts: map[string]string{}}
-	if len(toks) > 0 && toks[0] == "txn" {
+	if len(toks) > 0 && (toks[0] == "txn" || toks[0] == "enqueue") {
 		toks = c.split(toks)
 	}
 	for _, tok := range toks {
@@ -319,6 +319,10 @@ func (s *script) operation(cmd *boardpb.Command, c *call) {
 		cmd.Op = &boardpb.Command_Invalidate{Invalidate: &boardpb.Invalidate{Ref: c.word("ref"), Reason: c.opt("reason")}}
 	case "receipts":
 		cmd.Op = &boardpb.Command_Receipts{Receipts: receipts(c)}
+	case "enqueue":
+		cmd.Op = &boardpb.Command_Enqueue{Enqueue: enqueueOf(c)}
+	case "purge":
+		cmd.Op = &boardpb.Command_Purge{Purge: purgeOf(c)}
 	case "reopen":
 		cmd.Op = &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: c.word("key")}}
 	case "unpark":
@@ -367,14 +371,14 @@ func plain(verb string, c *call) any {
 	case "delete":
 		return &boardpb.Delete{Key: c.word("key"), IfVersion: c.number("if"), Generation: c.number("gen")}
 	case "claim":
-		o := &boardpb.Claim{Takeover: c.flag("takeover"), WaitMs: c.optMs("wait"), Key: c.word("key")}
+		o := &boardpb.Claim{ConfirmMs: c.optMs("confirm"), Takeover: c.flag("takeover"), WaitMs: c.optMs("wait"), Key: c.word("key")}
 		if keys := strings.Split(o.Key, ","); len(keys) > 1 { // a trailing comma makes a list of one
 			o.Key, o.Keys = "", slices.DeleteFunc(keys, func(key string) bool { return key == "" })
 		}
 		o.DurationMs = c.duration(c.maybe())
 		return o
 	case "release":
-		return &boardpb.Release{Key: c.word("key"), Generation: c.number("gen")}
+		return &boardpb.Release{Refund: c.flag("refund"), Key: c.word("key"), Generation: c.number("gen")}
 	case "complete":
 		o := &boardpb.Complete{Key: c.word("key"), Generation: c.number("gen"), ResultsKey: c.opt("to"), Cites: c.list("cites")}
 		if v, given := c.opts["result"]; given {
@@ -383,7 +387,7 @@ func plain(verb string, c *call) any {
 		}
 		return o
 	case "fail":
-		o := &boardpb.Fail{Key: c.word("key"), Generation: c.number("gen"), Reason: c.opt("reason")}
+		o := &boardpb.Fail{Park: c.flag("park"), Key: c.word("key"), Generation: c.number("gen"), Reason: c.opt("reason")}
 		if v := c.opt("retry"); v != "" {
 			o.RetryAfterMs = c.ms(v)
 		}
@@ -414,10 +418,10 @@ func receipts(c *call) *boardpb.Receipts {
 
 // keepalive reads loops as "w1/a^FLOOR" and let_go=KEY:GEN.
 func (s *script) keepalive(c *call) *boardpb.LoopKeepalive {
-	o := &boardpb.LoopKeepalive{}
+	o := &boardpb.LoopKeepalive{Acknowledge: c.flag("acknowledge")}
 	for len(c.words) > 0 {
 		name, floor, given := strings.Cut(c.word("loop"), "^")
-		renewal := &boardpb.LoopRenewal{Loop: s.loopID(name)}
+		renewal := &boardpb.LoopRenewal{Loop: s.loopID(name), TtlMs: c.optMs("ttl")}
 		if given {
 			renewal.Floor = c.uint(floor)
 		}
@@ -463,6 +467,12 @@ func settings(c *call) *boardpb.BoardSettings {
 				ns.MaxAttempts = uint32(c.uint(value))
 			} else if value, ok := strings.CutPrefix(w, "max:"); ok {
 				ns.MaxValueBytes = c.uint(value)
+			} else if value, ok := strings.CutPrefix(w, "keep:"); ok {
+				ns.KeepDone = uint32(c.uint(value))
+			} else if value, ok := strings.CutPrefix(w, "keep_for:"); ok {
+				ns.KeepDoneMs = c.ms(value)
+			} else if w == "keep_results" {
+				ns.KeepResults = true
 			} else if w == "unique" {
 				ns.Unique = true
 			} else if w == "one_line" {

@@ -114,6 +114,8 @@ func (s *script) readBoard(b *state.Board, verb string, c *call) (lines []string
 		return append(lines, fmt.Sprintf("→ %s: %d readers, forgotten=%d", ref, len(rows), forgotten)), refused
 	case "leases", "reclaimable":
 		return s.readLeases(b, verb, limit, c)
+	case "queue", "results", "why":
+		return s.readQueue(b, verb, limit, c)
 	case "since":
 		return s.readSince(b, limit, c)
 	}

@@ -269,7 +269,8 @@ func remembered(r *boardpb.Result) *boardpb.Result {
 	c := &boardpb.Result{Outcome: r.Outcome, Code: r.Code, Rev: r.Rev, Version: r.Version, Generation: r.Generation, Value: r.Value,
 		Author: r.Author, Holder: r.Holder, HolderLoop: r.HolderLoop, RetryAfterMs: r.RetryAfterMs, Attempts: r.Attempts, OldestRev: r.OldestRev, ExpiresTMs: r.ExpiresTMs, Renewed: r.Renewed, Late: r.Late, DurationMs: r.DurationMs,
 		Loop: r.Loop, FailedGuard: r.FailedGuard, FailedOp: r.FailedOp,
-		Field: r.Field, Incarnation: r.Incarnation, Next: r.Next, Limit: r.Limit}
+		Field: r.Field, Incarnation: r.Incarnation, Next: r.Next, Limit: r.Limit,
+		Tally: r.Tally, Needs: r.Needs, YourLease: r.YourLease}
 	if r.Outcome != boardpb.Outcome_OUTCOME_UNSPECIFIED {
 		c.Key = r.Key
 	}
@@ -288,7 +289,7 @@ func remembered(r *boardpb.Result) *boardpb.Result {
 // neverRan: the loop is not known (any more), so nothing is remembered under it; or the credential lets
 // nobody come so far.
 func neverRan(r *boardpb.Result) bool {
-	return r.Code == boardpb.Code_CODE_UNAUTHENTICATED || r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == "scope" ||
+	return r.Code == boardpb.Code_CODE_NOT_ACTIVE || r.Code == boardpb.Code_CODE_UNAUTHENTICATED || r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == "scope" ||
 		r.Code == boardpb.Code_CODE_NOT_FOUND && r.Loop != "" || r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == "loop"
 }
 

@@ -42,6 +42,9 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 		}
 		return nil, fmt.Errorf("a command this binary (feature level %d) does not know: upgrade it", MaxLevel)
 	}
+	if level := c.GetLevel().GetLevel(); level > MaxLevel && m.state.AtLevel(state.Level2) && board.Permit(c) == nil {
+		return nil, fmt.Errorf("the cluster rises to feature level %d, and this binary knows %d: upgrade it", level, MaxLevel)
+	}
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
 	var r *boardpb.Result
 	if lead := c.GetLead(); lead != nil {

@@ -57,6 +57,9 @@ type schemaNamespace struct {
 	MaxAttempts   uint32 `yaml:"max_attempts"`
 	Unique        bool   `yaml:"unique"`
 	OneLine       bool   `yaml:"one_line"`
+	KeepDone      uint32 `yaml:"keep_done"`
+	KeepDoneMS    int64  `yaml:"keep_done_ms"`
+	KeepResults   bool   `yaml:"keep_results"`
 }
 
 // readSchema reads the file of --schema. A member it does not know is an error with its line.
@@ -91,7 +94,8 @@ func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
 		}
 		s.Namespaces = append(s.Namespaces, &boardpb.Namespace{Pattern: ns.Pattern, Mode: boardpb.Mode(mode), Writer: ns.Writer,
 			Purpose: ns.Purpose, LeaseMs: ns.LeaseMS, MaxValueBytes: ns.MaxValueBytes,
-			MaxAttempts: ns.MaxAttempts, Unique: ns.Unique, OneLine: ns.OneLine})
+			MaxAttempts: ns.MaxAttempts, Unique: ns.Unique, OneLine: ns.OneLine,
+			KeepDone: ns.KeepDone, KeepDoneMs: ns.KeepDoneMS, KeepResults: ns.KeepResults})
 	}
 	return s, nil
 }
@@ -238,6 +242,9 @@ func settingsObject(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts)
 		n.AddSet("lease_ms", ns.GetLeaseMs())
 		n.AddSet("max_value_bytes", ns.GetMaxValueBytes())
 		n.AddSet("max_attempts", ns.GetMaxAttempts())
+		n.AddSet("keep_done", ns.GetKeepDone())
+		n.AddSet("keep_done_ms", ns.GetKeepDoneMs())
+		n.AddSet("keep_results", ns.GetKeepResults())
 		n.AddSet("unique", ns.GetUnique())
 		n.AddSet("one_line", ns.GetOneLine())
 		if c := countsOf(counts, ns.GetPattern()); c != nil {
@@ -339,6 +346,8 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 	c := leaf(verb{use: "settings [NAME=VALUE…]", short: "Show or change limits and namespaces of the board (operator)",
 		long: "Names: " + settingNames() + ". 0 is the default.\n" +
 			"without=files,phases leaves out what a board need not have: " + everySurface() + "; without= brings all back.\n" +
+			"keep_done, keep_done_ms, keep_results and max_attempts belong to leased namespaces: keep_done=1000 changes all of\n" +
+			"them, 'claims/*:keep_done=1000' one. With keep_done or keep_done_ms, older done items go with their results.\n" +
 			"--schema replaces namespaces and limits as a whole.",
 		examples: [2]string{`raftboard board settings -b apollo`, `raftboard board settings -b apollo max_value_bytes=131072`},
 		args:     cobra.ArbitraryArgs,

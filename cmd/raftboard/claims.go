@@ -1,15 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -22,11 +27,15 @@ type claimsFlags struct {
 
 func (a *app) claimsCommand() *cobra.Command {
 	var f claimsFlags
-	c := leaf(verb{use: "claims [PATTERN]", short: "Who holds what and for how long; leases that ran out are marked expired",
+	var c *cobra.Command
+	c = leaf(verb{use: "claims [PATTERN]", short: "Who holds what and for how long; leases that ran out are marked expired",
 		examples: [2]string{`raftboard claims -w`, `raftboard claims 'claims/*' --expiring 30s`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
+			if c.Flags().Changed("expiring") && f.expiring <= 0 {
+				return exitcode.Usagef("--expiring 30s", "--expiring %v must be above zero", f.expiring)
+			}
 			b, err := a.board(ctx)
 			if err != nil {
 				return err
@@ -45,7 +54,7 @@ func (a *app) claimsCommand() *cobra.Command {
 	c.Flags().StringVar(&f.holder, "holder", "", "only those of this holder")
 	c.Flags().DurationVar(&f.expiring, "expiring", 0, "only those that end within this time")
 	c.Flags().BoolVar(&f.reclaimable, "reclaimable", false, "only those that ran out, longest ago first")
-	c.Flags().BoolVar(&f.free, "free", false, "only free items")
+	c.Flags().BoolVar(&f.free, "free", false, "only unfinished items that nobody holds: free now, delayed or blocked")
 	c.Flags().BoolVar(&f.parked, "parked", false, "only parked items")
 	c.Flags().BoolVar(&f.done, "done", false, "only finished items")
 	c.Flags().Uint32Var(&f.limit, "limit", 1000, "at most this many")
@@ -162,10 +171,28 @@ func claimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if note == "" && l.GetReason() != "" {
 		note = l.GetReason()
 	}
+	if wait := waitNote(row, now); wait != "" {
+		word, left = render.Cell{Text: board.StatusName(state.Status(l))}, render.Cell{}
+		note = strings.TrimSuffix(wait+"; "+note, "; ")
+	}
+	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
+		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
+	}
 	ageText := ""
 	if age > 0 || word.Text == "held" {
 		ageText = render.Duration(max(age, 0))
 	}
 	return []render.Cell{{Text: l.GetKey()}, {Text: holder}, {Text: loop}, left, {Text: ageText},
 		{Text: num(l.GetGeneration())}, word, {Text: note}}
+}
+
+// waitNote says what keeps an item that nobody holds from being claimed, or "".
+func waitNote(row *wirepb.LeaseRow, now int64) string {
+	switch l := row.GetLease(); state.Status(l) {
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED: // older nodes do not send the time
+		return "free in " + render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now)))
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		return "needs " + board.SomeOf(row.GetBlockedBy(), uint64(l.GetUnmet()))
+	}
+	return ""
 }

@@ -7,7 +7,9 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -50,6 +52,11 @@ func resultObject(r *boardpb.Result) render.Object {
 	o.AddSet("reason", r.GetReason())
 	o.AddSet("result_ref", r.GetResultRef())
 	o.AddSet("previous", previousObjects(r.GetPrevious()))
+	o.AddSet("posted_version", r.GetPostedVersion())
+	o.AddSet("needs", needObjects(r.GetNeeds()))
+	if e := r.GetYourLease(); e != nil {
+		o.Add("your_lease", endedObjects([]*boardpb.Ended{e})[0])
+	}
 	o.AddSet("counts", countsObject(r.GetCounts()))
 	o.AddSet("next", r.GetNext())
 	o.AddSet("ended", endedObjects(r.GetEnded()))
@@ -101,7 +108,18 @@ func previousObjects(list []*boardpb.Previous) []render.Object {
 		o.AddSet("loop", p.GetLoop())
 		o.AddSet("reason", p.GetReason())
 		o.AddSet("partial_refs", p.GetPartialRefs())
+		o.AddSet("partial_omitted", p.GetPartialOmitted())
 		o.AddSet("ended_at", render.Time(p.GetEndedWallMs()))
+		out = append(out, o)
+	}
+	return out
+}
+
+func needObjects(list []*boardpb.Need) (out []render.Object) {
+	for _, need := range list {
+		o := render.Obj("key", need.GetKey())
+		o.AddSet("result_ref", need.GetResultRef())
+		o.AddSet("purged", need.GetPurged())
 		out = append(out, o)
 	}
 	return out
@@ -123,7 +141,7 @@ func countsObject(c *boardpb.NamespaceCounts) render.Object {
 	var o render.Object
 	o.AddSet("pattern", c.GetPattern())
 	return append(o, render.Obj("entries", c.GetEntries(), "ready", c.GetReady(), "held", c.GetHeld(),
-		"delayed", c.GetDelayed(), "parked", c.GetParked(), "done", c.GetDone())...)
+		"delayed", c.GetDelayed(), "parked", c.GetParked(), "done", c.GetDone(), "blocked", c.GetBlocked())...)
 }
 
 // entryObject is one version of a key.
@@ -175,6 +193,13 @@ func leaseObject(row *wirepb.LeaseRow) render.Object {
 	o.AddSet("reason", l.GetReason())
 	o.AddSet("result_ref", l.GetResultRef())
 	o.AddSet("previous", previousObjects(l.GetPrevious()))
+	o.Add("status", board.StatusName(state.Status(l)))
+	o.AddSet("free_in_ms", row.GetFreeInMs())
+	if l != nil && l.Priority != nil {
+		o.Add("priority", l.GetPriority())
+	}
+	o.AddSet("needs", l.GetNeeds())
+	o.AddSet("unmet_needs", l.GetUnmet())
 	return o
 }
 
@@ -182,7 +207,7 @@ func modeWord(m boardpb.Mode) string { return exitcode.EnumWord(m.String(), "MOD
 
 // leaseAt makes a row of a lease that was read without one: 0 ms left would say that it has run out.
 func leaseAt(l *boardpb.Lease, now int64) *wirepb.LeaseRow {
-	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now),
+	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now), FreeInMs: max(0, l.GetFreeTMs()-now),
 		MissedKeepalives: uint32(max(0, now-l.GetHeartbeatTMs()) / max(1, l.GetDurationMs()/3))}
 }
 

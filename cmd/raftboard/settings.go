@@ -96,7 +96,7 @@ func settingsText(s *boardpb.BoardSettings) string {
 	if words := surfaceWords(s.GetWithout()); len(words) > 0 {
 		lines = append(lines, "without="+strings.Join(words, ","))
 	}
-	return strings.Join(lines, "\n")
+	return strings.Join(append(lines, queueSettingLines(s)...), "\n")
 }
 
 func numbersObject(s *boardpb.BoardSettings) (o render.Object) {
@@ -121,7 +121,10 @@ func changeSettings(s *boardpb.BoardSettings, args []string) error {
 		if !is || err != nil {
 			return exitcode.Usagef("max_value_bytes=65536", "%q is not NAME=NUMBER", arg)
 		}
-		known := false
+		known, err := changeQueueSetting(s, name, n)
+		if err != nil {
+			return err
+		}
 		for _, one := range boardSettings() {
 			if one.name == name {
 				if known = true; n > one.most {

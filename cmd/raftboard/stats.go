@@ -115,9 +115,12 @@ func statsTable(s *wirepb.StatsAnswer, rev uint64) *render.Table {
 	}
 	for _, ns := range s.GetNamespaces() {
 		note := ""
-		if ns.GetReady()+ns.GetHeld()+ns.GetDelayed()+ns.GetParked()+ns.GetDone() > 0 {
+		if ns.GetReady()+ns.GetHeld()+ns.GetDelayed()+ns.GetParked()+ns.GetDone()+ns.GetBlocked() > 0 {
 			note = fmt.Sprintf("ready %d, held %d, delayed %d, parked %d, done %d", ns.GetReady(), ns.GetHeld(), ns.GetDelayed(),
 				ns.GetParked(), ns.GetDone())
+		}
+		if ns.GetBlocked() > 0 {
+			note += fmt.Sprintf(", blocked %d", ns.GetBlocked())
 		}
 		t.Row("entries "+ns.GetPattern(), num(ns.GetEntries()), note)
 	}

@@ -59,7 +59,8 @@ func Check(c *boardpb.Command) *boardpb.Result {
 		if _, why := state.ParsePattern(o.ClaimNext.Pattern); why != "" {
 			return bad("pattern", "pattern %+q: %s", o.ClaimNext.Pattern, why)
 		}
-		return firstBad(checkDuration("duration_ms", o.ClaimNext.DurationMs), checkWait(c, o.ClaimNext.WaitMs, state.MaxWaitMs))
+		return firstBad(checkDuration("duration_ms", o.ClaimNext.DurationMs), checkWait(c, o.ClaimNext.WaitMs, state.MaxWaitMs),
+			checkConfirm(o.ClaimNext.ConfirmMs, o.ClaimNext.WaitMs))
 	case *boardpb.Command_Claim:
 		return firstBad(checkOp(o.Claim), checkWait(c, o.Claim.WaitMs, state.MaxWaitMs))
 	case *boardpb.Command_WaitCancel:
@@ -148,7 +149,7 @@ func checkOp(op any) *boardpb.Result {
 	case *boardpb.Delete:
 		return checkKey(o.Key)
 	case *boardpb.Claim:
-		return firstBad(checkKeys(o), checkDuration("duration_ms", o.DurationMs))
+		return firstBad(checkKeys(o), checkDuration("duration_ms", o.DurationMs), checkConfirm(o.ConfirmMs, o.WaitMs))
 	case *boardpb.Release:
 		return checkKey(o.Key)
 	case *boardpb.Complete:
@@ -261,8 +262,13 @@ func checkOpen(o *boardpb.LoopOpen) *boardpb.Result {
 }
 
 func checkKeepalive(o *boardpb.LoopKeepalive) *boardpb.Result {
-	if len(o.Loops) == 0 || len(o.Loops) > maxRenewals || len(o.LetGo) > state.MaxLeases {
+	if len(o.Loops) == 0 && !o.Acknowledge || len(o.Loops) > maxRenewals || len(o.LetGo) > state.MaxLeases {
 		return bad("loops", "%d loops and %d leases; 1 to %d and at most %d", len(o.Loops), len(o.LetGo), maxRenewals, state.MaxLeases)
+	}
+	for _, l := range o.Loops {
+		if l.GetTtlMs() < 0 || l.GetTtlMs() > state.MaxLoopTTLMs {
+			return bad("ttl_ms", "%d ms; give 0 to %d", l.GetTtlMs(), state.MaxLoopTTLMs)
+		}
 	}
 	for _, l := range o.LetGo {
 		if why := whyNotHeld(l.Key); why != "" {

@@ -82,3 +82,10 @@ func checkDuration(field string, ms *int64) *boardpb.Result {
 	}
 	return nil
 }
+
+func checkConfirm(confirmMs, waitMs int64) *boardpb.Result {
+	if confirmMs < 0 || confirmMs > 0 && waitMs == 0 {
+		return bad("confirm_ms", "%d ms; give a positive time, and only together with wait_ms", confirmMs)
+	}
+	return nil
+}

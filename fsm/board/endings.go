@@ -10,7 +10,7 @@ import (
 )
 
 // toldWithoutIdentity stands in for the idempotency key of a command that has none.
-const toldWithoutIdentity = "\x00"
+const toldWithoutIdentity = "-"
 
 // tellEndings returns the lost leases that the answer to this command reports, and notes that in the
 // loop, which must be a copy. Commands without a seq cannot acknowledge anything, so only the first of
@@ -18,7 +18,8 @@ const toldWithoutIdentity = "\x00"
 // the loop alive must still hear of it, even if its child's command came first.
 func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	c := x.Command()
-	if len(loop.Untold) == 0 || c.Seq > 0 || c.GetLoopKeepalive() != nil || !x.AtLevel(state.Level2) {
+	renews := c.GetLoopKeepalive() != nil && !c.GetLoopKeepalive().Acknowledge
+	if len(loop.Untold) == 0 || c.Seq > 0 || renews || !x.AtLevel(state.Level2) {
 		return loop.Untold
 	}
 	loop.Untold = slices.Clone(loop.Untold)

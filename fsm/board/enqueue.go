@@ -236,10 +236,10 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%d unfinished items need %s already, which is the limit", r.Got, r.Key),
 			"post the rest when some of them are done, or let the rest need an item in between"
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_WRONG_STATE:
-		return fmt.Sprintf("%s cannot be deleted while unfinished items need it: %s", r.Key, someOf(r.Missing, r.Got)),
+		return fmt.Sprintf("%s cannot be deleted while unfinished items need it: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"
 	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED:
-		return fmt.Sprintf("%s is blocked until its prerequisites are done: %s", r.Key, someOf(r.Missing, r.Got)),
+		return fmt.Sprintf("%s is blocked until its prerequisites are done: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"take other work, or see how they stand: raftboard why " + r.Key
 	}
 	return "", ""

@@ -186,7 +186,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	}
 	cur := x.Entry(w.key)
 	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Cites: cites}
-	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2)
+	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2) && !planted.Bug("M41")
 	need := state.EntryBytes(e) + uint64(len(state.Principal(x.Command().Actor)))
 	if space.Mode == boardpb.Mode_MODE_LEASED && x.Lease(w.key) == nil {
 		need += state.LeaseBytes

@@ -73,9 +73,6 @@ func advanceLane(x *state.Txn, id string, r *boardpb.Result) {
 // ForgetLanes drops the last answers of lanes of the caller. It takes no rev, and it answers the same
 // whether or not the board and the lanes exist, so it needs no access to the board.
 func ForgetLanes(s *state.State, c *boardpb.Command, o *boardpb.ForgetLanes) *boardpb.Result {
-	if !s.AtLevel(state.Level2) {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Message: "lanes need feature level 2", Hint: "let their keys lapse"}
-	}
 	if o.Board == state.ClusterBoard || s.BoardExists(o.Board) {
 		x := s.BeginTxn(o.Board, c)
 		for _, name := range o.Lanes {

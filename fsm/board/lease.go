@@ -157,6 +157,10 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	next.GrantSeq = x.Command().Seq
 	next.LetGo, next.FreeTMs, next.EndedBy, next.Reason, next.ResultRef = false, 0, boardpb.EndedBy_ENDED_BY_UNSPECIFIED, "", ""
 	next.EndedTMs, next.EndedWallMs = 0, 0
+	// Whoever waited may have died meanwhile. Keepalives do not cover the grant until it claims the key again.
+	if confirm := max(x.Command().GetClaim().GetConfirmMs(), x.Command().GetClaimNext().GetConfirmMs()); confirm > 0 && confirm < ms {
+		next.ExpiresTMs, next.LetGo = x.T()+confirm, true
+	}
 	next.Attempts++
 	next.Rev = x.Rev()
 	x.PutLease(next)
@@ -223,6 +227,10 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 	l, r := fence(x, o.Key, o.Generation)
 	if r != nil {
 		return r
+	}
+	if o.Refund && l.Attempts > 0 {
+		l = state.CloneLease(l)
+		l.Attempts--
 	}
 	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "")
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, l, l.Previous[0])

@@ -85,6 +85,7 @@ func LoopKeepalive(x *state.Txn, o *boardpb.LoopKeepalive) *boardpb.Result {
 		default:
 			next := raiseFloor(x, l, renewal.Floor)
 			next.RenewedTMs, next.RenewedFloor = x.T(), next.Floor
+			next.TtlMs = max(next.TtlMs, renewal.TtlMs)
 			s.State = active
 			wake(x, next)
 			x.PutLoop(next)

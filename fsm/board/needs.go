@@ -59,8 +59,8 @@ func checkNotNeeded(x *state.Txn, key string) *boardpb.Result {
 	return r
 }
 
-// someOf names the first few of total keys and counts the rest.
-func someOf(keys []string, total uint64) string {
+// SomeOf names the first few of total keys and counts the rest.
+func SomeOf(keys []string, total uint64) string {
 	keys = keys[:min(len(keys), namedInText)]
 	switch named := uint64(len(keys)); {
 	case named == 0:

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/jepsen/planted"
 )
 
 // nextNow grants the most urgent ready item of a pattern: picking and granting are one operation.
@@ -12,6 +13,11 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 	p, _ := state.ParsePattern(o.Pattern) // checked before
 	spaces, r := leasedSpaces(x.Schema(), p)
 	if r != nil {
+		return r
+	}
+	if planted.Bug("M40") { // the bug: the first items of the queue are taken for all of it
+		r = scanNext(x, o, p, spaces)
+		r.Next = 0
 		return r
 	}
 	if !x.AtLevel(state.Level2) {

@@ -1589,6 +1589,7 @@ type Command struct {
 	//	*Command_BoardRestore
 	//	*Command_CredentialPut
 	//	*Command_CredentialRevoke
+	//	*Command_ForgetLanes
 	//	*Command_LoopOpen
 	//	*Command_LoopKeepalive
 	//	*Command_LoopClose
@@ -1890,6 +1891,15 @@ func (x *Command) GetCredentialRevoke() *CredentialRevoke {
 	if x != nil {
 		if x, ok := x.Op.(*Command_CredentialRevoke); ok {
 			return x.CredentialRevoke
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetForgetLanes() *ForgetLanes {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ForgetLanes); ok {
+			return x.ForgetLanes
 		}
 	}
 	return nil
@@ -2414,6 +2424,10 @@ type Command_CredentialRevoke struct {
 	CredentialRevoke *CredentialRevoke `protobuf:"bytes,35,opt,name=credential_revoke,json=credentialRevoke,proto3,oneof"`
 }
 
+type Command_ForgetLanes struct {
+	ForgetLanes *ForgetLanes `protobuf:"bytes,36,opt,name=forget_lanes,json=forgetLanes,proto3,oneof"`
+}
+
 type Command_LoopOpen struct {
 	// loops
 	LoopOpen *LoopOpen `protobuf:"bytes,40,opt,name=loop_open,json=loopOpen,proto3,oneof"`
@@ -2651,6 +2665,8 @@ func (*Command_BoardRestore) isCommand_Op() {}
 func (*Command_CredentialPut) isCommand_Op() {}
 
 func (*Command_CredentialRevoke) isCommand_Op() {}
+
+func (*Command_ForgetLanes) isCommand_Op() {}
 
 func (*Command_LoopOpen) isCommand_Op() {}
 
@@ -3212,6 +3228,62 @@ func (x *CredentialRevoke) GetId() string {
 	return ""
 }
 
+// From feature level 2 on, an idempotency key of the form "lane:" 24 hex digits ":" 12 hex digits belongs to a
+// lane, and its last part is a counter. A board keeps only the answer to the highest key of a lane, and refuses
+// lower keys as expired_request. ForgetLanes drops that last answer too. Send it only for lanes that you will not
+// use again and in which every request was answered: a copy that is still on its way would run a second time.
+type ForgetLanes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Board         string                 `protobuf:"bytes,1,opt,name=board,proto3" json:"board,omitempty"` // "" is the cluster
+	Lanes         []string               `protobuf:"bytes,2,rep,name=lanes,proto3" json:"lanes,omitempty"` // keys without their counter; at most 256
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetLanes) Reset() {
+	*x = ForgetLanes{}
+	mi := &file_fsm_pb_board_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetLanes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetLanes) ProtoMessage() {}
+
+func (x *ForgetLanes) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetLanes.ProtoReflect.Descriptor instead.
+func (*ForgetLanes) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ForgetLanes) GetBoard() string {
+	if x != nil {
+		return x.Board
+	}
+	return ""
+}
+
+func (x *ForgetLanes) GetLanes() []string {
+	if x != nil {
+		return x.Lanes
+	}
+	return nil
+}
+
 type BoardCreate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3222,7 +3294,7 @@ type BoardCreate struct {
 
 func (x *BoardCreate) Reset() {
 	*x = BoardCreate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[14]
+	mi := &file_fsm_pb_board_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3234,7 +3306,7 @@ func (x *BoardCreate) String() string {
 func (*BoardCreate) ProtoMessage() {}
 
 func (x *BoardCreate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[14]
+	mi := &file_fsm_pb_board_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3247,7 +3319,7 @@ func (x *BoardCreate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardCreate.ProtoReflect.Descriptor instead.
 func (*BoardCreate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BoardCreate) GetName() string {
@@ -3275,7 +3347,7 @@ type BoardSet struct {
 
 func (x *BoardSet) Reset() {
 	*x = BoardSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[15]
+	mi := &file_fsm_pb_board_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3359,7 @@ func (x *BoardSet) String() string {
 func (*BoardSet) ProtoMessage() {}
 
 func (x *BoardSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[15]
+	mi := &file_fsm_pb_board_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3372,7 @@ func (x *BoardSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSet.ProtoReflect.Descriptor instead.
 func (*BoardSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BoardSet) GetName() string {
@@ -3334,7 +3406,7 @@ type BoardCompact struct {
 
 func (x *BoardCompact) Reset() {
 	*x = BoardCompact{}
-	mi := &file_fsm_pb_board_proto_msgTypes[16]
+	mi := &file_fsm_pb_board_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3346,7 +3418,7 @@ func (x *BoardCompact) String() string {
 func (*BoardCompact) ProtoMessage() {}
 
 func (x *BoardCompact) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[16]
+	mi := &file_fsm_pb_board_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3359,7 +3431,7 @@ func (x *BoardCompact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardCompact.ProtoReflect.Descriptor instead.
 func (*BoardCompact) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BoardCompact) GetName() string {
@@ -3385,7 +3457,7 @@ type BoardDelete struct {
 
 func (x *BoardDelete) Reset() {
 	*x = BoardDelete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[17]
+	mi := &file_fsm_pb_board_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3397,7 +3469,7 @@ func (x *BoardDelete) String() string {
 func (*BoardDelete) ProtoMessage() {}
 
 func (x *BoardDelete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[17]
+	mi := &file_fsm_pb_board_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3410,7 +3482,7 @@ func (x *BoardDelete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardDelete.ProtoReflect.Descriptor instead.
 func (*BoardDelete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BoardDelete) GetName() string {
@@ -3432,7 +3504,7 @@ type BoardFork struct {
 
 func (x *BoardFork) Reset() {
 	*x = BoardFork{}
-	mi := &file_fsm_pb_board_proto_msgTypes[18]
+	mi := &file_fsm_pb_board_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3444,7 +3516,7 @@ func (x *BoardFork) String() string {
 func (*BoardFork) ProtoMessage() {}
 
 func (x *BoardFork) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[18]
+	mi := &file_fsm_pb_board_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3457,7 +3529,7 @@ func (x *BoardFork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardFork.ProtoReflect.Descriptor instead.
 func (*BoardFork) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BoardFork) GetFrom() string {
@@ -3491,7 +3563,7 @@ type BoardClose struct {
 
 func (x *BoardClose) Reset() {
 	*x = BoardClose{}
-	mi := &file_fsm_pb_board_proto_msgTypes[19]
+	mi := &file_fsm_pb_board_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3503,7 +3575,7 @@ func (x *BoardClose) String() string {
 func (*BoardClose) ProtoMessage() {}
 
 func (x *BoardClose) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[19]
+	mi := &file_fsm_pb_board_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3516,7 +3588,7 @@ func (x *BoardClose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardClose.ProtoReflect.Descriptor instead.
 func (*BoardClose) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BoardClose) GetName() string {
@@ -3541,7 +3613,7 @@ type RestorePart struct {
 
 func (x *RestorePart) Reset() {
 	*x = RestorePart{}
-	mi := &file_fsm_pb_board_proto_msgTypes[20]
+	mi := &file_fsm_pb_board_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3625,7 @@ func (x *RestorePart) String() string {
 func (*RestorePart) ProtoMessage() {}
 
 func (x *RestorePart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[20]
+	mi := &file_fsm_pb_board_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3638,7 @@ func (x *RestorePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePart.ProtoReflect.Descriptor instead.
 func (*RestorePart) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RestorePart) GetRestore() string {
@@ -3619,7 +3691,7 @@ type BoardRestore struct {
 
 func (x *BoardRestore) Reset() {
 	*x = BoardRestore{}
-	mi := &file_fsm_pb_board_proto_msgTypes[21]
+	mi := &file_fsm_pb_board_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3703,7 @@ func (x *BoardRestore) String() string {
 func (*BoardRestore) ProtoMessage() {}
 
 func (x *BoardRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[21]
+	mi := &file_fsm_pb_board_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3716,7 @@ func (x *BoardRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRestore.ProtoReflect.Descriptor instead.
 func (*BoardRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BoardRestore) GetName() string {
@@ -3700,7 +3772,7 @@ type ExecutionBegin struct {
 
 func (x *ExecutionBegin) Reset() {
 	*x = ExecutionBegin{}
-	mi := &file_fsm_pb_board_proto_msgTypes[22]
+	mi := &file_fsm_pb_board_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3712,7 +3784,7 @@ func (x *ExecutionBegin) String() string {
 func (*ExecutionBegin) ProtoMessage() {}
 
 func (x *ExecutionBegin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[22]
+	mi := &file_fsm_pb_board_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3725,7 +3797,7 @@ func (x *ExecutionBegin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionBegin.ProtoReflect.Descriptor instead.
 func (*ExecutionBegin) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ExecutionBegin) GetId() string {
@@ -3754,7 +3826,7 @@ type LoopOpen struct {
 
 func (x *LoopOpen) Reset() {
 	*x = LoopOpen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[23]
+	mi := &file_fsm_pb_board_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3766,7 +3838,7 @@ func (x *LoopOpen) String() string {
 func (*LoopOpen) ProtoMessage() {}
 
 func (x *LoopOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[23]
+	mi := &file_fsm_pb_board_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3779,7 +3851,7 @@ func (x *LoopOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpen.ProtoReflect.Descriptor instead.
 func (*LoopOpen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LoopOpen) GetNonce() string {
@@ -3814,13 +3886,14 @@ type LoopRenewal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Loop          string                 `protobuf:"bytes,1,opt,name=loop,proto3" json:"loop,omitempty"`
 	Floor         uint64                 `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"`
+	TtlMs         int64                  `protobuf:"varint,3,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"` // raises the ttl of the loop to this (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoopRenewal) Reset() {
 	*x = LoopRenewal{}
-	mi := &file_fsm_pb_board_proto_msgTypes[24]
+	mi := &file_fsm_pb_board_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3832,7 +3905,7 @@ func (x *LoopRenewal) String() string {
 func (*LoopRenewal) ProtoMessage() {}
 
 func (x *LoopRenewal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[24]
+	mi := &file_fsm_pb_board_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3845,7 +3918,7 @@ func (x *LoopRenewal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopRenewal.ProtoReflect.Descriptor instead.
 func (*LoopRenewal) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LoopRenewal) GetLoop() string {
@@ -3862,6 +3935,13 @@ func (x *LoopRenewal) GetFloor() uint64 {
 	return 0
 }
 
+func (x *LoopRenewal) GetTtlMs() int64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
 type LeaseRef struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -3872,7 +3952,7 @@ type LeaseRef struct {
 
 func (x *LeaseRef) Reset() {
 	*x = LeaseRef{}
-	mi := &file_fsm_pb_board_proto_msgTypes[25]
+	mi := &file_fsm_pb_board_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3884,7 +3964,7 @@ func (x *LeaseRef) String() string {
 func (*LeaseRef) ProtoMessage() {}
 
 func (x *LeaseRef) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[25]
+	mi := &file_fsm_pb_board_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3897,7 +3977,7 @@ func (x *LeaseRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRef.ProtoReflect.Descriptor instead.
 func (*LeaseRef) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeaseRef) GetKey() string {
@@ -3918,13 +3998,14 @@ type LoopKeepalive struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Loops         []*LoopRenewal         `protobuf:"bytes,1,rep,name=loops,proto3" json:"loops,omitempty"`              // of one principal
 	LetGo         []*LeaseRef            `protobuf:"bytes,2,rep,name=let_go,json=letGo,proto3" json:"let_go,omitempty"` // leases whose work ended: no longer renewed
+	Acknowledge   bool                   `protobuf:"varint,3,opt,name=acknowledge,proto3" json:"acknowledge,omitempty"` // a read has shown the lost leases of the calling loop; loops may be empty (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoopKeepalive) Reset() {
 	*x = LoopKeepalive{}
-	mi := &file_fsm_pb_board_proto_msgTypes[26]
+	mi := &file_fsm_pb_board_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3936,7 +4017,7 @@ func (x *LoopKeepalive) String() string {
 func (*LoopKeepalive) ProtoMessage() {}
 
 func (x *LoopKeepalive) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[26]
+	mi := &file_fsm_pb_board_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3949,7 +4030,7 @@ func (x *LoopKeepalive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopKeepalive.ProtoReflect.Descriptor instead.
 func (*LoopKeepalive) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LoopKeepalive) GetLoops() []*LoopRenewal {
@@ -3966,6 +4047,13 @@ func (x *LoopKeepalive) GetLetGo() []*LeaseRef {
 	return nil
 }
 
+func (x *LoopKeepalive) GetAcknowledge() bool {
+	if x != nil {
+		return x.Acknowledge
+	}
+	return false
+}
+
 type LoopClose struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Loop          string                 `protobuf:"bytes,1,opt,name=loop,proto3" json:"loop,omitempty"`
@@ -3975,7 +4063,7 @@ type LoopClose struct {
 
 func (x *LoopClose) Reset() {
 	*x = LoopClose{}
-	mi := &file_fsm_pb_board_proto_msgTypes[27]
+	mi := &file_fsm_pb_board_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4075,7 @@ func (x *LoopClose) String() string {
 func (*LoopClose) ProtoMessage() {}
 
 func (x *LoopClose) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[27]
+	mi := &file_fsm_pb_board_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4088,7 @@ func (x *LoopClose) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopClose.ProtoReflect.Descriptor instead.
 func (*LoopClose) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LoopClose) GetLoop() string {
@@ -4029,7 +4117,7 @@ type Set struct {
 
 func (x *Set) Reset() {
 	*x = Set{}
-	mi := &file_fsm_pb_board_proto_msgTypes[28]
+	mi := &file_fsm_pb_board_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4041,7 +4129,7 @@ func (x *Set) String() string {
 func (*Set) ProtoMessage() {}
 
 func (x *Set) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[28]
+	mi := &file_fsm_pb_board_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4054,7 +4142,7 @@ func (x *Set) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Set.ProtoReflect.Descriptor instead.
 func (*Set) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Set) GetKey() string {
@@ -4144,7 +4232,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_fsm_pb_board_proto_msgTypes[29]
+	mi := &file_fsm_pb_board_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4156,7 +4244,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[29]
+	mi := &file_fsm_pb_board_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4169,7 +4257,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Append) GetKey() string {
@@ -4246,7 +4334,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[30]
+	mi := &file_fsm_pb_board_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4258,7 +4346,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[30]
+	mi := &file_fsm_pb_board_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4271,7 +4359,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Delete) GetKey() string {
@@ -4310,7 +4398,7 @@ type Guard struct {
 
 func (x *Guard) Reset() {
 	*x = Guard{}
-	mi := &file_fsm_pb_board_proto_msgTypes[31]
+	mi := &file_fsm_pb_board_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4410,7 @@ func (x *Guard) String() string {
 func (*Guard) ProtoMessage() {}
 
 func (x *Guard) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[31]
+	mi := &file_fsm_pb_board_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4423,7 @@ func (x *Guard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Guard.ProtoReflect.Descriptor instead.
 func (*Guard) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Guard) GetTest() isGuard_Test {
@@ -4419,7 +4507,7 @@ type VersionIs struct {
 
 func (x *VersionIs) Reset() {
 	*x = VersionIs{}
-	mi := &file_fsm_pb_board_proto_msgTypes[32]
+	mi := &file_fsm_pb_board_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4431,7 +4519,7 @@ func (x *VersionIs) String() string {
 func (*VersionIs) ProtoMessage() {}
 
 func (x *VersionIs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[32]
+	mi := &file_fsm_pb_board_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4444,7 +4532,7 @@ func (x *VersionIs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VersionIs.ProtoReflect.Descriptor instead.
 func (*VersionIs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *VersionIs) GetKey() string {
@@ -4487,7 +4575,7 @@ type TxnOp struct {
 
 func (x *TxnOp) Reset() {
 	*x = TxnOp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[33]
+	mi := &file_fsm_pb_board_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4499,7 +4587,7 @@ func (x *TxnOp) String() string {
 func (*TxnOp) ProtoMessage() {}
 
 func (x *TxnOp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[33]
+	mi := &file_fsm_pb_board_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4512,7 +4600,7 @@ func (x *TxnOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TxnOp.ProtoReflect.Descriptor instead.
 func (*TxnOp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TxnOp) GetOp() isTxnOp_Op {
@@ -4761,7 +4849,7 @@ type Txn struct {
 
 func (x *Txn) Reset() {
 	*x = Txn{}
-	mi := &file_fsm_pb_board_proto_msgTypes[34]
+	mi := &file_fsm_pb_board_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4773,7 +4861,7 @@ func (x *Txn) String() string {
 func (*Txn) ProtoMessage() {}
 
 func (x *Txn) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[34]
+	mi := &file_fsm_pb_board_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4786,7 +4874,7 @@ func (x *Txn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Txn.ProtoReflect.Descriptor instead.
 func (*Txn) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Txn) GetGuards() []*Guard {
@@ -4815,7 +4903,7 @@ type Invalidate struct {
 
 func (x *Invalidate) Reset() {
 	*x = Invalidate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[35]
+	mi := &file_fsm_pb_board_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4827,7 +4915,7 @@ func (x *Invalidate) String() string {
 func (*Invalidate) ProtoMessage() {}
 
 func (x *Invalidate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[35]
+	mi := &file_fsm_pb_board_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4840,7 +4928,7 @@ func (x *Invalidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidate.ProtoReflect.Descriptor instead.
 func (*Invalidate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Invalidate) GetRef() string {
@@ -4869,7 +4957,7 @@ type Receipts struct {
 
 func (x *Receipts) Reset() {
 	*x = Receipts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[36]
+	mi := &file_fsm_pb_board_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +4969,7 @@ func (x *Receipts) String() string {
 func (*Receipts) ProtoMessage() {}
 
 func (x *Receipts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[36]
+	mi := &file_fsm_pb_board_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +4982,7 @@ func (x *Receipts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipts.ProtoReflect.Descriptor instead.
 func (*Receipts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Receipts) GetReceipts() []*Receipt {
@@ -4928,7 +5016,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[37]
+	mi := &file_fsm_pb_board_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5028,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[37]
+	mi := &file_fsm_pb_board_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5041,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Receipt) GetPrincipal() string {
@@ -5024,7 +5112,7 @@ type ReportConflict struct {
 
 func (x *ReportConflict) Reset() {
 	*x = ReportConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[38]
+	mi := &file_fsm_pb_board_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +5124,7 @@ func (x *ReportConflict) String() string {
 func (*ReportConflict) ProtoMessage() {}
 
 func (x *ReportConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[38]
+	mi := &file_fsm_pb_board_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +5137,7 @@ func (x *ReportConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportConflict.ProtoReflect.Descriptor instead.
 func (*ReportConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReportConflict) GetKey() string {
@@ -5080,13 +5168,14 @@ type Claim struct {
 	Takeover      bool                   `protobuf:"varint,3,opt,name=takeover,proto3" json:"takeover,omitempty"`                             // end the live lease of another loop of the same principal
 	Keys          []string               `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`                                      // instead of key: all of them or none, 1 to 64; not in a txn
 	WaitMs        int64                  `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                   // how long to wait for the grant: 0 to 600,000; not in a txn
+	ConfirmMs     int64                  `protobuf:"varint,6,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"`          // with wait_ms: the grant ends after this time unless its holder claims the key again (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_fsm_pb_board_proto_msgTypes[39]
+	mi := &file_fsm_pb_board_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5098,7 +5187,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[39]
+	mi := &file_fsm_pb_board_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5111,7 +5200,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Claim) GetKey() string {
@@ -5149,19 +5238,27 @@ func (x *Claim) GetWaitMs() int64 {
 	return 0
 }
 
+func (x *Claim) GetConfirmMs() int64 {
+	if x != nil {
+		return x.ConfirmMs
+	}
+	return 0
+}
+
 type ClaimNext struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	DurationMs    *int64                 `protobuf:"varint,2,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
-	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`                 // continue behind this queue position
-	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // how long to wait for an item: 0 to 600,000
+	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`                          // continue behind this queue position
+	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`          // how long to wait for an item: 0 to 600,000
+	ConfirmMs     int64                  `protobuf:"varint,5,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"` // as in Claim
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClaimNext) Reset() {
 	*x = ClaimNext{}
-	mi := &file_fsm_pb_board_proto_msgTypes[40]
+	mi := &file_fsm_pb_board_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5173,7 +5270,7 @@ func (x *ClaimNext) String() string {
 func (*ClaimNext) ProtoMessage() {}
 
 func (x *ClaimNext) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[40]
+	mi := &file_fsm_pb_board_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5186,7 +5283,7 @@ func (x *ClaimNext) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimNext.ProtoReflect.Descriptor instead.
 func (*ClaimNext) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ClaimNext) GetPattern() string {
@@ -5217,6 +5314,13 @@ func (x *ClaimNext) GetWaitMs() int64 {
 	return 0
 }
 
+func (x *ClaimNext) GetConfirmMs() int64 {
+	if x != nil {
+		return x.ConfirmMs
+	}
+	return 0
+}
+
 // WaitCancel ends a wait of the calling loop. The outcome is cancelled; or, if the wait was over
 // already, what it came to: a grant has its generation, one of several keys one result for each.
 type WaitCancel struct {
@@ -5229,7 +5333,7 @@ type WaitCancel struct {
 
 func (x *WaitCancel) Reset() {
 	*x = WaitCancel{}
-	mi := &file_fsm_pb_board_proto_msgTypes[41]
+	mi := &file_fsm_pb_board_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5241,7 +5345,7 @@ func (x *WaitCancel) String() string {
 func (*WaitCancel) ProtoMessage() {}
 
 func (x *WaitCancel) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[41]
+	mi := &file_fsm_pb_board_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5254,7 +5358,7 @@ func (x *WaitCancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitCancel.ProtoReflect.Descriptor instead.
 func (*WaitCancel) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *WaitCancel) GetSeq() uint64 {
@@ -5282,7 +5386,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_fsm_pb_board_proto_msgTypes[42]
+	mi := &file_fsm_pb_board_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5294,7 +5398,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[42]
+	mi := &file_fsm_pb_board_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5307,7 +5411,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Heartbeat) GetKey() string {
@@ -5335,13 +5439,14 @@ type Release struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Refund        bool                   `protobuf:"varint,3,opt,name=refund,proto3" json:"refund,omitempty"` // this grant does not count as an attempt (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_fsm_pb_board_proto_msgTypes[43]
+	mi := &file_fsm_pb_board_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5353,7 +5458,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[43]
+	mi := &file_fsm_pb_board_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5366,7 +5471,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{43}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Release) GetKey() string {
@@ -5383,6 +5488,13 @@ func (x *Release) GetGeneration() uint64 {
 	return 0
 }
 
+func (x *Release) GetRefund() bool {
+	if x != nil {
+		return x.Refund
+	}
+	return false
+}
+
 type Complete struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -5396,7 +5508,7 @@ type Complete struct {
 
 func (x *Complete) Reset() {
 	*x = Complete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[44]
+	mi := &file_fsm_pb_board_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5408,7 +5520,7 @@ func (x *Complete) String() string {
 func (*Complete) ProtoMessage() {}
 
 func (x *Complete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[44]
+	mi := &file_fsm_pb_board_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5421,7 +5533,7 @@ func (x *Complete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Complete.ProtoReflect.Descriptor instead.
 func (*Complete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{44}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Complete) GetKey() string {
@@ -5472,7 +5584,7 @@ type Fail struct {
 
 func (x *Fail) Reset() {
 	*x = Fail{}
-	mi := &file_fsm_pb_board_proto_msgTypes[45]
+	mi := &file_fsm_pb_board_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5484,7 +5596,7 @@ func (x *Fail) String() string {
 func (*Fail) ProtoMessage() {}
 
 func (x *Fail) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[45]
+	mi := &file_fsm_pb_board_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5497,7 +5609,7 @@ func (x *Fail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fail.ProtoReflect.Descriptor instead.
 func (*Fail) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{45}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Fail) GetKey() string {
@@ -5544,7 +5656,7 @@ type Reopen struct {
 
 func (x *Reopen) Reset() {
 	*x = Reopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[46]
+	mi := &file_fsm_pb_board_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5668,7 @@ func (x *Reopen) String() string {
 func (*Reopen) ProtoMessage() {}
 
 func (x *Reopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[46]
+	mi := &file_fsm_pb_board_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5569,7 +5681,7 @@ func (x *Reopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reopen.ProtoReflect.Descriptor instead.
 func (*Reopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{46}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Reopen) GetKey() string {
@@ -5589,7 +5701,7 @@ type ForceRelease struct {
 
 func (x *ForceRelease) Reset() {
 	*x = ForceRelease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	mi := &file_fsm_pb_board_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5601,7 +5713,7 @@ func (x *ForceRelease) String() string {
 func (*ForceRelease) ProtoMessage() {}
 
 func (x *ForceRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	mi := &file_fsm_pb_board_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5614,7 +5726,7 @@ func (x *ForceRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRelease.ProtoReflect.Descriptor instead.
 func (*ForceRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ForceRelease) GetKey() string {
@@ -5640,7 +5752,7 @@ type Unpark struct {
 
 func (x *Unpark) Reset() {
 	*x = Unpark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5764,7 @@ func (x *Unpark) String() string {
 func (*Unpark) ProtoMessage() {}
 
 func (x *Unpark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +5777,7 @@ func (x *Unpark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpark.ProtoReflect.Descriptor instead.
 func (*Unpark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{48}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Unpark) GetKey() string {
@@ -5688,7 +5800,7 @@ type Enqueue struct {
 
 func (x *Enqueue) Reset() {
 	*x = Enqueue{}
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5700,7 +5812,7 @@ func (x *Enqueue) String() string {
 func (*Enqueue) ProtoMessage() {}
 
 func (x *Enqueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5713,7 +5825,7 @@ func (x *Enqueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enqueue.ProtoReflect.Descriptor instead.
 func (*Enqueue) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Enqueue) GetItems() []*Item {
@@ -5754,7 +5866,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5766,7 +5878,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5779,7 +5891,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Item) GetKey() string {
@@ -5858,7 +5970,7 @@ type Backlog struct {
 
 func (x *Backlog) Reset() {
 	*x = Backlog{}
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5870,7 +5982,7 @@ func (x *Backlog) String() string {
 func (*Backlog) ProtoMessage() {}
 
 func (x *Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5883,7 +5995,7 @@ func (x *Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backlog.ProtoReflect.Descriptor instead.
 func (*Backlog) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Backlog) GetId() string {
@@ -5923,7 +6035,7 @@ type Purge struct {
 
 func (x *Purge) Reset() {
 	*x = Purge{}
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5935,7 +6047,7 @@ func (x *Purge) String() string {
 func (*Purge) ProtoMessage() {}
 
 func (x *Purge) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5948,7 +6060,7 @@ func (x *Purge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Purge.ProtoReflect.Descriptor instead.
 func (*Purge) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Purge) GetPattern() string {
@@ -6003,7 +6115,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6015,7 +6127,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6028,7 +6140,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -6051,7 +6163,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6175,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6188,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -6124,7 +6236,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6136,7 +6248,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6149,7 +6261,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -6176,7 +6288,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6188,7 +6300,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6201,7 +6313,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -6228,7 +6340,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6240,7 +6352,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6253,7 +6365,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -6281,7 +6393,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6293,7 +6405,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6306,7 +6418,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -6340,7 +6452,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6352,7 +6464,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6365,7 +6477,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -6401,7 +6513,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6413,7 +6525,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6426,7 +6538,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -6503,7 +6615,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6515,7 +6627,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6528,7 +6640,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -6561,7 +6673,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6573,7 +6685,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6586,7 +6698,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -6610,7 +6722,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6622,7 +6734,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6635,7 +6747,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -6692,7 +6804,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6704,7 +6816,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6717,7 +6829,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -6771,7 +6883,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6783,7 +6895,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6796,7 +6908,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Phase) GetId() string {
@@ -6958,7 +7070,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6970,7 +7082,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6983,7 +7095,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -7085,7 +7197,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7097,7 +7209,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7110,7 +7222,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -7273,7 +7385,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7285,7 +7397,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7298,7 +7410,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -7406,7 +7518,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7418,7 +7530,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7431,7 +7543,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -7554,7 +7666,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7566,7 +7678,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7579,7 +7691,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Entry) GetKey() string {
@@ -7733,7 +7845,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7745,7 +7857,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7758,7 +7870,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -7836,7 +7948,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7848,7 +7960,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7861,7 +7973,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Readers) GetRef() string {
@@ -7901,7 +8013,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7913,7 +8025,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7926,7 +8038,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -7997,7 +8109,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8009,7 +8121,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8022,7 +8134,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -8059,7 +8171,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8071,7 +8183,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8084,7 +8196,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Mark) GetRef() string {
@@ -8133,7 +8245,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8145,7 +8257,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8158,7 +8270,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Previous) GetOwner() string {
@@ -8268,7 +8380,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8280,7 +8392,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8293,7 +8405,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Lease) GetKey() string {
@@ -8550,7 +8662,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8562,7 +8674,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8575,7 +8687,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Ended) GetKey() string {
@@ -8654,7 +8766,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8666,7 +8778,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8679,7 +8791,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Loop) GetId() string {
@@ -8838,7 +8950,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8850,7 +8962,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8863,7 +8975,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -8990,7 +9102,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9002,7 +9114,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9015,7 +9127,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Kept) GetId() string {
@@ -9172,7 +9284,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9184,7 +9296,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9197,7 +9309,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -9398,7 +9510,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9410,7 +9522,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9423,7 +9535,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Node) GetId() string {
@@ -9495,7 +9607,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9507,7 +9619,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9520,7 +9632,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -9578,7 +9690,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9590,7 +9702,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9603,7 +9715,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -9709,7 +9821,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9721,7 +9833,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9734,7 +9846,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -9874,7 +9986,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9886,7 +9998,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9899,7 +10011,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Usage) GetPattern() string {
@@ -9975,7 +10087,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9987,7 +10099,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10000,7 +10112,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -10119,6 +10231,7 @@ type Result struct {
 	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
 	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`              // a refused generation: how and when it ended
 	Status         ItemStatus             `protobuf:"varint,94,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"` // and what became of the item
+	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`         // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -10126,7 +10239,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10138,7 +10251,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10151,7 +10264,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -10553,6 +10666,13 @@ func (x *Result) GetStatus() ItemStatus {
 	return ItemStatus_ITEM_STATUS_UNSPECIFIED
 }
 
+func (x *Result) GetForgetLane() bool {
+	if x != nil {
+		return x.ForgetLane
+	}
+	return false
+}
+
 func (x *Result) GetFile() *FileAnswer {
 	if x != nil {
 		return x.File
@@ -10577,7 +10697,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10589,7 +10709,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10602,7 +10722,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -10673,7 +10793,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10685,7 +10805,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10698,7 +10818,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Need) GetKey() string {
@@ -10733,7 +10853,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10745,7 +10865,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10758,7 +10878,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -10796,7 +10916,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10808,7 +10928,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10821,7 +10941,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -10898,7 +11018,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10910,7 +11030,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10923,7 +11043,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BoardHead) GetName() string {
@@ -11152,7 +11272,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11164,7 +11284,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11177,7 +11297,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Execution) GetId() string {
@@ -11242,7 +11362,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11254,7 +11374,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11267,7 +11387,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -11326,7 +11446,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11338,7 +11458,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11351,7 +11471,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -11500,7 +11620,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11512,7 +11632,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11525,7 +11645,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -11567,7 +11687,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11579,7 +11699,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11592,7 +11712,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -11620,7 +11740,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11632,7 +11752,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11645,7 +11765,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -11711,7 +11831,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11723,7 +11843,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11736,7 +11856,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -12212,7 +12332,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12224,7 +12344,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12237,7 +12357,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Floor) GetKey() string {
@@ -12272,7 +12392,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12284,7 +12404,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12297,7 +12417,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -12355,7 +12475,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xa1$\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xe7$\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -12386,7 +12506,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\frestore_part\x18  \x01(\v2\x1f.raftboard.board.v1.RestorePartH\x00R\vrestorePart\x12G\n" +
 	"\rboard_restore\x18! \x01(\v2 .raftboard.board.v1.BoardRestoreH\x00R\fboardRestore\x12J\n" +
 	"\x0ecredential_put\x18\" \x01(\v2!.raftboard.board.v1.CredentialPutH\x00R\rcredentialPut\x12S\n" +
-	"\x11credential_revoke\x18# \x01(\v2$.raftboard.board.v1.CredentialRevokeH\x00R\x10credentialRevoke\x12;\n" +
+	"\x11credential_revoke\x18# \x01(\v2$.raftboard.board.v1.CredentialRevokeH\x00R\x10credentialRevoke\x12D\n" +
+	"\fforget_lanes\x18$ \x01(\v2\x1f.raftboard.board.v1.ForgetLanesH\x00R\vforgetLanes\x12;\n" +
 	"\tloop_open\x18( \x01(\v2\x1c.raftboard.board.v1.LoopOpenH\x00R\bloopOpen\x12J\n" +
 	"\x0eloop_keepalive\x18) \x01(\v2!.raftboard.board.v1.LoopKeepaliveH\x00R\rloopKeepalive\x12>\n" +
 	"\n" +
@@ -12483,7 +12604,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"credential\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x03R\x05ttlMs\"\"\n" +
 	"\x10CredentialRevoke\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"`\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"9\n" +
+	"\vForgetLanes\x12\x14\n" +
+	"\x05board\x18\x01 \x01(\tR\x05board\x12\x14\n" +
+	"\x05lanes\x18\x02 \x03(\tR\x05lanes\"`\n" +
 	"\vBoardCreate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12=\n" +
 	"\bsettings\x18\x02 \x01(\v2!.raftboard.board.v1.BoardSettingsR\bsettings\"\x8d\x01\n" +
@@ -12525,18 +12649,20 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vparent_loop\x18\x02 \x01(\tR\n" +
 	"parentLoop\x12\x15\n" +
 	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\x12\x14\n" +
-	"\x05label\x18\x04 \x01(\tR\x05label\"7\n" +
+	"\x05label\x18\x04 \x01(\tR\x05label\"N\n" +
 	"\vLoopRenewal\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x14\n" +
-	"\x05floor\x18\x02 \x01(\x04R\x05floor\"<\n" +
+	"\x05floor\x18\x02 \x01(\x04R\x05floor\x12\x15\n" +
+	"\x06ttl_ms\x18\x03 \x01(\x03R\x05ttlMs\"<\n" +
 	"\bLeaseRef\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"{\n" +
+	"generation\"\x9d\x01\n" +
 	"\rLoopKeepalive\x125\n" +
 	"\x05loops\x18\x01 \x03(\v2\x1f.raftboard.board.v1.LoopRenewalR\x05loops\x123\n" +
-	"\x06let_go\x18\x02 \x03(\v2\x1c.raftboard.board.v1.LeaseRefR\x05letGo\"\x1f\n" +
+	"\x06let_go\x18\x02 \x03(\v2\x1c.raftboard.board.v1.LeaseRefR\x05letGo\x12 \n" +
+	"\vacknowledge\x18\x03 \x01(\bR\vacknowledge\"\x1f\n" +
 	"\tLoopClose\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\"\xc1\x02\n" +
 	"\x03Set\x12\x10\n" +
@@ -12628,21 +12754,25 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eReportConflict\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1a\n" +
-	"\battempts\x18\x03 \x01(\rR\battempts\"\x98\x01\n" +
+	"\battempts\x18\x03 \x01(\rR\battempts\"\xb7\x01\n" +
 	"\x05Claim\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
 	"durationMs\x88\x01\x01\x12\x1a\n" +
 	"\btakeover\x18\x03 \x01(\bR\btakeover\x12\x12\n" +
 	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x17\n" +
-	"\await_ms\x18\x05 \x01(\x03R\x06waitMsB\x0e\n" +
-	"\f_duration_ms\"\x8a\x01\n" +
+	"\await_ms\x18\x05 \x01(\x03R\x06waitMs\x12\x1d\n" +
+	"\n" +
+	"confirm_ms\x18\x06 \x01(\x03R\tconfirmMsB\x0e\n" +
+	"\f_duration_ms\"\xa9\x01\n" +
 	"\tClaimNext\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
 	"durationMs\x88\x01\x01\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\x04R\x05after\x12\x17\n" +
-	"\await_ms\x18\x04 \x01(\x03R\x06waitMsB\x0e\n" +
+	"\await_ms\x18\x04 \x01(\x03R\x06waitMs\x12\x1d\n" +
+	"\n" +
+	"confirm_ms\x18\x05 \x01(\x03R\tconfirmMsB\x0e\n" +
 	"\f_duration_ms\"G\n" +
 	"\n" +
 	"WaitCancel\x12\x10\n" +
@@ -12655,12 +12785,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12 \n" +
 	"\textend_ms\x18\x03 \x01(\x03H\x00R\bextendMs\x88\x01\x01B\f\n" +
 	"\n" +
-	"_extend_ms\";\n" +
+	"_extend_ms\"S\n" +
 	"\aRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
-	"generation\"\x9b\x01\n" +
+	"generation\x12\x16\n" +
+	"\x06refund\x18\x03 \x01(\bR\x06refund\"\x9b\x01\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -13169,7 +13300,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06parked\x18\x05 \x01(\x04R\x06parked\x12\x12\n" +
 	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05ready\x18\a \x01(\x04R\x05ready\x12\x18\n" +
-	"\ablocked\x18\b \x01(\x04R\ablocked\"\xc6\x0f\n" +
+	"\ablocked\x18\b \x01(\x04R\ablocked\"\xe8\x0f\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -13238,7 +13369,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eposted_version\x18\\ \x01(\x04R\rpostedVersion\x128\n" +
 	"\n" +
 	"your_lease\x18] \x01(\v2\x19.raftboard.board.v1.EndedR\tyourLease\x126\n" +
-	"\x06status\x18^ \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x123\n" +
+	"\x06status\x18^ \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12 \n" +
+	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
+	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
@@ -13638,7 +13771,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 105)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -13669,123 +13802,124 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*ClusterSet)(nil),       // 26: raftboard.board.v1.ClusterSet
 	(*CredentialPut)(nil),    // 27: raftboard.board.v1.CredentialPut
 	(*CredentialRevoke)(nil), // 28: raftboard.board.v1.CredentialRevoke
-	(*BoardCreate)(nil),      // 29: raftboard.board.v1.BoardCreate
-	(*BoardSet)(nil),         // 30: raftboard.board.v1.BoardSet
-	(*BoardCompact)(nil),     // 31: raftboard.board.v1.BoardCompact
-	(*BoardDelete)(nil),      // 32: raftboard.board.v1.BoardDelete
-	(*BoardFork)(nil),        // 33: raftboard.board.v1.BoardFork
-	(*BoardClose)(nil),       // 34: raftboard.board.v1.BoardClose
-	(*RestorePart)(nil),      // 35: raftboard.board.v1.RestorePart
-	(*BoardRestore)(nil),     // 36: raftboard.board.v1.BoardRestore
-	(*ExecutionBegin)(nil),   // 37: raftboard.board.v1.ExecutionBegin
-	(*LoopOpen)(nil),         // 38: raftboard.board.v1.LoopOpen
-	(*LoopRenewal)(nil),      // 39: raftboard.board.v1.LoopRenewal
-	(*LeaseRef)(nil),         // 40: raftboard.board.v1.LeaseRef
-	(*LoopKeepalive)(nil),    // 41: raftboard.board.v1.LoopKeepalive
-	(*LoopClose)(nil),        // 42: raftboard.board.v1.LoopClose
-	(*Set)(nil),              // 43: raftboard.board.v1.Set
-	(*Append)(nil),           // 44: raftboard.board.v1.Append
-	(*Delete)(nil),           // 45: raftboard.board.v1.Delete
-	(*Guard)(nil),            // 46: raftboard.board.v1.Guard
-	(*VersionIs)(nil),        // 47: raftboard.board.v1.VersionIs
-	(*TxnOp)(nil),            // 48: raftboard.board.v1.TxnOp
-	(*Txn)(nil),              // 49: raftboard.board.v1.Txn
-	(*Invalidate)(nil),       // 50: raftboard.board.v1.Invalidate
-	(*Receipts)(nil),         // 51: raftboard.board.v1.Receipts
-	(*Receipt)(nil),          // 52: raftboard.board.v1.Receipt
-	(*ReportConflict)(nil),   // 53: raftboard.board.v1.ReportConflict
-	(*Claim)(nil),            // 54: raftboard.board.v1.Claim
-	(*ClaimNext)(nil),        // 55: raftboard.board.v1.ClaimNext
-	(*WaitCancel)(nil),       // 56: raftboard.board.v1.WaitCancel
-	(*Heartbeat)(nil),        // 57: raftboard.board.v1.Heartbeat
-	(*Release)(nil),          // 58: raftboard.board.v1.Release
-	(*Complete)(nil),         // 59: raftboard.board.v1.Complete
-	(*Fail)(nil),             // 60: raftboard.board.v1.Fail
-	(*Reopen)(nil),           // 61: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 62: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 63: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 64: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 65: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 66: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 67: raftboard.board.v1.Purge
-	(*PhaseDefine)(nil),      // 68: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 69: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 70: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 71: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 72: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 73: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 74: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 75: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 76: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 77: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 78: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 79: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 80: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 81: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 82: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 83: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 84: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 85: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 86: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 87: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 88: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 89: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 90: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 91: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 92: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 93: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 94: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 95: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 96: raftboard.board.v1.Kept
-	(*Event)(nil),            // 97: raftboard.board.v1.Event
-	(*Node)(nil),             // 98: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 99: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 100: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 101: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 102: raftboard.board.v1.Usage
-	(*NamespaceCounts)(nil),  // 103: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 104: raftboard.board.v1.Result
-	(*Tally)(nil),            // 105: raftboard.board.v1.Tally
-	(*Need)(nil),             // 106: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 107: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 108: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 109: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 110: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 111: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 112: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 113: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 114: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 115: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 116: raftboard.board.v1.SnapshotRecord
-	(*Floor)(nil),            // 117: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 118: raftboard.board.v1.DigestAt
-	(*Post)(nil),             // 119: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 120: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 121: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 122: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 123: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 124: raftboard.board.v1.PostDigest
-	(*FileView)(nil),         // 125: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 126: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 127: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 128: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 129: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 130: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 131: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 132: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 133: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 134: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 135: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 136: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 137: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 138: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 139: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 140: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 141: raftboard.board.v1.Watermark
-	(*File)(nil),             // 142: raftboard.board.v1.File
-	(*FileChange)(nil),       // 143: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 144: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 145: raftboard.board.v1.Member
+	(*ForgetLanes)(nil),      // 29: raftboard.board.v1.ForgetLanes
+	(*BoardCreate)(nil),      // 30: raftboard.board.v1.BoardCreate
+	(*BoardSet)(nil),         // 31: raftboard.board.v1.BoardSet
+	(*BoardCompact)(nil),     // 32: raftboard.board.v1.BoardCompact
+	(*BoardDelete)(nil),      // 33: raftboard.board.v1.BoardDelete
+	(*BoardFork)(nil),        // 34: raftboard.board.v1.BoardFork
+	(*BoardClose)(nil),       // 35: raftboard.board.v1.BoardClose
+	(*RestorePart)(nil),      // 36: raftboard.board.v1.RestorePart
+	(*BoardRestore)(nil),     // 37: raftboard.board.v1.BoardRestore
+	(*ExecutionBegin)(nil),   // 38: raftboard.board.v1.ExecutionBegin
+	(*LoopOpen)(nil),         // 39: raftboard.board.v1.LoopOpen
+	(*LoopRenewal)(nil),      // 40: raftboard.board.v1.LoopRenewal
+	(*LeaseRef)(nil),         // 41: raftboard.board.v1.LeaseRef
+	(*LoopKeepalive)(nil),    // 42: raftboard.board.v1.LoopKeepalive
+	(*LoopClose)(nil),        // 43: raftboard.board.v1.LoopClose
+	(*Set)(nil),              // 44: raftboard.board.v1.Set
+	(*Append)(nil),           // 45: raftboard.board.v1.Append
+	(*Delete)(nil),           // 46: raftboard.board.v1.Delete
+	(*Guard)(nil),            // 47: raftboard.board.v1.Guard
+	(*VersionIs)(nil),        // 48: raftboard.board.v1.VersionIs
+	(*TxnOp)(nil),            // 49: raftboard.board.v1.TxnOp
+	(*Txn)(nil),              // 50: raftboard.board.v1.Txn
+	(*Invalidate)(nil),       // 51: raftboard.board.v1.Invalidate
+	(*Receipts)(nil),         // 52: raftboard.board.v1.Receipts
+	(*Receipt)(nil),          // 53: raftboard.board.v1.Receipt
+	(*ReportConflict)(nil),   // 54: raftboard.board.v1.ReportConflict
+	(*Claim)(nil),            // 55: raftboard.board.v1.Claim
+	(*ClaimNext)(nil),        // 56: raftboard.board.v1.ClaimNext
+	(*WaitCancel)(nil),       // 57: raftboard.board.v1.WaitCancel
+	(*Heartbeat)(nil),        // 58: raftboard.board.v1.Heartbeat
+	(*Release)(nil),          // 59: raftboard.board.v1.Release
+	(*Complete)(nil),         // 60: raftboard.board.v1.Complete
+	(*Fail)(nil),             // 61: raftboard.board.v1.Fail
+	(*Reopen)(nil),           // 62: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 63: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 64: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 65: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 66: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 67: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 68: raftboard.board.v1.Purge
+	(*PhaseDefine)(nil),      // 69: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 70: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 71: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 72: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 73: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 74: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 75: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 76: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 77: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 78: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 79: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 80: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 81: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 82: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 83: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 84: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 85: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 86: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 87: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 88: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 89: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 90: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 91: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 92: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 93: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 94: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 95: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 96: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 97: raftboard.board.v1.Kept
+	(*Event)(nil),            // 98: raftboard.board.v1.Event
+	(*Node)(nil),             // 99: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 100: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 101: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 102: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 103: raftboard.board.v1.Usage
+	(*NamespaceCounts)(nil),  // 104: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 105: raftboard.board.v1.Result
+	(*Tally)(nil),            // 106: raftboard.board.v1.Tally
+	(*Need)(nil),             // 107: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 108: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 109: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 110: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 111: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 112: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 113: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 114: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 115: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 116: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 117: raftboard.board.v1.SnapshotRecord
+	(*Floor)(nil),            // 118: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 119: raftboard.board.v1.DigestAt
+	(*Post)(nil),             // 120: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 121: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 122: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 123: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 124: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 125: raftboard.board.v1.PostDigest
+	(*FileView)(nil),         // 126: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 127: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 128: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 129: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 130: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 131: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 132: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 133: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 134: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 135: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 136: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 137: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 138: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 139: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 140: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 141: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 142: raftboard.board.v1.Watermark
+	(*File)(nil),             // 143: raftboard.board.v1.File
+	(*FileChange)(nil),       // 144: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 145: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 146: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -13800,193 +13934,194 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	24,  // 9: raftboard.board.v1.Command.node_put:type_name -> raftboard.board.v1.NodePut
 	25,  // 10: raftboard.board.v1.Command.node_drop:type_name -> raftboard.board.v1.NodeDrop
 	26,  // 11: raftboard.board.v1.Command.cluster_set:type_name -> raftboard.board.v1.ClusterSet
-	29,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
-	30,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
-	31,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
-	32,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
-	33,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
-	34,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
-	35,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
-	36,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
+	30,  // 12: raftboard.board.v1.Command.board_create:type_name -> raftboard.board.v1.BoardCreate
+	31,  // 13: raftboard.board.v1.Command.board_set:type_name -> raftboard.board.v1.BoardSet
+	32,  // 14: raftboard.board.v1.Command.board_compact:type_name -> raftboard.board.v1.BoardCompact
+	33,  // 15: raftboard.board.v1.Command.board_delete:type_name -> raftboard.board.v1.BoardDelete
+	34,  // 16: raftboard.board.v1.Command.board_fork:type_name -> raftboard.board.v1.BoardFork
+	35,  // 17: raftboard.board.v1.Command.board_close:type_name -> raftboard.board.v1.BoardClose
+	36,  // 18: raftboard.board.v1.Command.restore_part:type_name -> raftboard.board.v1.RestorePart
+	37,  // 19: raftboard.board.v1.Command.board_restore:type_name -> raftboard.board.v1.BoardRestore
 	27,  // 20: raftboard.board.v1.Command.credential_put:type_name -> raftboard.board.v1.CredentialPut
 	28,  // 21: raftboard.board.v1.Command.credential_revoke:type_name -> raftboard.board.v1.CredentialRevoke
-	38,  // 22: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
-	41,  // 23: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
-	42,  // 24: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
-	37,  // 25: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
-	43,  // 26: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
-	44,  // 27: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
-	45,  // 28: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
-	49,  // 29: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
-	53,  // 30: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
-	50,  // 31: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
-	51,  // 32: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
-	54,  // 33: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
-	55,  // 34: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	57,  // 35: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
-	58,  // 36: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
-	59,  // 37: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
-	60,  // 38: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 39: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	62,  // 40: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	63,  // 41: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
-	56,  // 42: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	64,  // 43: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	67,  // 44: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	68,  // 45: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	72,  // 46: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	73,  // 47: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	74,  // 48: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	75,  // 49: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	76,  // 50: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	77,  // 51: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	78,  // 52: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	79,  // 53: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	119, // 54: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	120, // 55: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	121, // 56: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	122, // 57: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	123, // 58: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	124, // 59: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	125, // 60: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	126, // 61: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	127, // 62: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	128, // 63: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	129, // 64: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	130, // 65: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	131, // 66: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	132, // 67: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	133, // 68: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	134, // 69: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	135, // 70: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	136, // 71: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	98,  // 72: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	16,  // 73: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	84,  // 74: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	84,  // 75: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	39,  // 76: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	40,  // 77: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	40,  // 78: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	40,  // 79: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	40,  // 80: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	40,  // 81: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	47,  // 82: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	40,  // 83: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 84: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	44,  // 85: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	45,  // 86: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	54,  // 87: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 88: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	59,  // 89: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	60,  // 90: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	75,  // 91: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	119, // 92: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	126, // 93: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	127, // 94: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	128, // 95: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	129, // 96: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	130, // 97: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	131, // 98: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	46,  // 99: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	48,  // 100: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	52,  // 101: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	65,  // 102: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	66,  // 103: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	4,   // 104: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	69,  // 105: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	70,  // 106: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	71,  // 107: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	40,  // 108: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	71,  // 109: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 110: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 111: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	70,  // 112: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	71,  // 113: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 114: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	83,  // 115: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	137, // 116: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 117: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	40,  // 118: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	88,  // 119: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	86,  // 120: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 121: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 122: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 123: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	91,  // 124: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	5,   // 125: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 126: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	93,  // 127: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	54,  // 128: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	55,  // 129: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	134, // 130: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	10,  // 131: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 132: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 133: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 134: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 135: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 136: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	99,  // 137: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	98,  // 138: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 139: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	66,  // 140: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	10,  // 141: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 142: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	91,  // 143: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	103, // 144: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	93,  // 145: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	107, // 146: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	104, // 147: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 148: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	105, // 149: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	106, // 150: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	93,  // 151: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 152: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	138, // 153: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 154: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 155: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	100, // 156: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	84,  // 157: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	101, // 158: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	139, // 159: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	80,  // 160: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	81,  // 161: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 162: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 163: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	115, // 164: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	109, // 165: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	85,  // 166: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	92,  // 167: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	94,  // 168: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	96,  // 169: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	97,  // 170: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	114, // 171: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	118, // 172: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	113, // 173: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	86,  // 174: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	87,  // 175: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	89,  // 176: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	102, // 177: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	117, // 178: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	35,  // 179: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	80,  // 180: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	81,  // 181: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	82,  // 182: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	112, // 183: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	111, // 184: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	80,  // 185: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	110, // 186: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	95,  // 187: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	140, // 188: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	141, // 189: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	142, // 190: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	143, // 191: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	144, // 192: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	145, // 193: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	194, // [194:194] is the sub-list for method output_type
-	194, // [194:194] is the sub-list for method input_type
-	194, // [194:194] is the sub-list for extension type_name
-	194, // [194:194] is the sub-list for extension extendee
-	0,   // [0:194] is the sub-list for field type_name
+	29,  // 22: raftboard.board.v1.Command.forget_lanes:type_name -> raftboard.board.v1.ForgetLanes
+	39,  // 23: raftboard.board.v1.Command.loop_open:type_name -> raftboard.board.v1.LoopOpen
+	42,  // 24: raftboard.board.v1.Command.loop_keepalive:type_name -> raftboard.board.v1.LoopKeepalive
+	43,  // 25: raftboard.board.v1.Command.loop_close:type_name -> raftboard.board.v1.LoopClose
+	38,  // 26: raftboard.board.v1.Command.execution_begin:type_name -> raftboard.board.v1.ExecutionBegin
+	44,  // 27: raftboard.board.v1.Command.set:type_name -> raftboard.board.v1.Set
+	45,  // 28: raftboard.board.v1.Command.append:type_name -> raftboard.board.v1.Append
+	46,  // 29: raftboard.board.v1.Command.delete:type_name -> raftboard.board.v1.Delete
+	50,  // 30: raftboard.board.v1.Command.txn:type_name -> raftboard.board.v1.Txn
+	54,  // 31: raftboard.board.v1.Command.report_conflict:type_name -> raftboard.board.v1.ReportConflict
+	51,  // 32: raftboard.board.v1.Command.invalidate:type_name -> raftboard.board.v1.Invalidate
+	52,  // 33: raftboard.board.v1.Command.receipts:type_name -> raftboard.board.v1.Receipts
+	55,  // 34: raftboard.board.v1.Command.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 35: raftboard.board.v1.Command.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	58,  // 36: raftboard.board.v1.Command.heartbeat:type_name -> raftboard.board.v1.Heartbeat
+	59,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
+	60,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
+	62,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	63,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	64,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	57,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
+	65,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	68,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	69,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	73,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	74,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	75,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	76,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	77,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	78,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	79,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	80,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	120, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	121, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	122, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	123, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	124, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	125, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	126, // 61: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	127, // 62: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	128, // 63: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	129, // 64: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	130, // 65: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	131, // 66: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	132, // 67: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	133, // 68: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	134, // 69: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	135, // 70: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	136, // 71: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	137, // 72: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	99,  // 73: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	16,  // 74: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	85,  // 75: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	85,  // 76: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	40,  // 77: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	41,  // 78: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 79: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 80: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 81: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 82: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 83: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	41,  // 84: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 85: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	45,  // 86: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	46,  // 87: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 88: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 89: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	60,  // 90: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 91: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	76,  // 92: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	120, // 93: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	127, // 94: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	128, // 95: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	129, // 96: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	130, // 97: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	131, // 98: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	132, // 99: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	47,  // 100: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	49,  // 101: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	53,  // 102: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	66,  // 103: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	67,  // 104: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	4,   // 105: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	70,  // 106: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	71,  // 107: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 108: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 109: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	72,  // 110: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 111: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 112: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	71,  // 113: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 114: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 115: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	84,  // 116: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	138, // 117: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 118: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 119: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	89,  // 120: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	87,  // 121: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 122: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 123: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 124: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	92,  // 125: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	5,   // 126: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 127: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	94,  // 128: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 129: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 130: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	135, // 131: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	10,  // 132: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 133: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 134: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 135: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 136: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 137: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	100, // 138: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	99,  // 139: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 140: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	67,  // 141: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	10,  // 142: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 143: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	92,  // 144: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	104, // 145: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	94,  // 146: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	108, // 147: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	105, // 148: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 149: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	106, // 150: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	107, // 151: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	94,  // 152: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 153: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	139, // 154: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 155: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 156: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	101, // 157: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	85,  // 158: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	102, // 159: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	140, // 160: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	81,  // 161: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 162: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 163: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 164: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	116, // 165: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	110, // 166: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	86,  // 167: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	93,  // 168: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	95,  // 169: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	97,  // 170: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	98,  // 171: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	115, // 172: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	119, // 173: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	114, // 174: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	87,  // 175: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	88,  // 176: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	90,  // 177: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	103, // 178: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	118, // 179: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 180: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	81,  // 181: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 182: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	83,  // 183: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	113, // 184: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	112, // 185: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	81,  // 186: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	111, // 187: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	96,  // 188: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	141, // 189: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	142, // 190: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	143, // 191: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	144, // 192: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	145, // 193: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	146, // 194: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	195, // [195:195] is the sub-list for method output_type
+	195, // [195:195] is the sub-list for method input_type
+	195, // [195:195] is the sub-list for extension type_name
+	195, // [195:195] is the sub-list for extension extendee
+	0,   // [0:195] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -14013,6 +14148,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_BoardRestore)(nil),
 		(*Command_CredentialPut)(nil),
 		(*Command_CredentialRevoke)(nil),
+		(*Command_ForgetLanes)(nil),
 		(*Command_LoopOpen)(nil),
 		(*Command_LoopKeepalive)(nil),
 		(*Command_LoopClose)(nil),
@@ -14065,13 +14201,13 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_MemberEnd)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[31].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
 		(*Guard_Version)(nil),
 		(*Guard_Lease)(nil),
 		(*Guard_Exists)(nil),
 		(*Guard_Absent)(nil),
 	}
-	file_fsm_pb_board_proto_msgTypes[33].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[34].OneofWrappers = []any{
 		(*TxnOp_Set)(nil),
 		(*TxnOp_Append)(nil),
 		(*TxnOp_Delete)(nil),
@@ -14088,18 +14224,18 @@ func file_fsm_pb_board_proto_init() {
 		(*TxnOp_FileDelete)(nil),
 		(*TxnOp_FileRename)(nil),
 	}
-	file_fsm_pb_board_proto_msgTypes[39].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[40].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[42].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[44].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[50].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[57].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[41].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[43].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[45].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[58].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[60].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[63].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[101].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[102].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -14136,7 +14272,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   104,
+			NumMessages:   105,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -38,6 +38,7 @@ func (e *encoder) body(c *boardpb.Command) bool {
 		e.optionalField(2, o.ClaimNext.DurationMs)
 		e.numberField(3, o.ClaimNext.After)
 		e.signedField(4, o.ClaimNext.WaitMs)
+		e.signedField(5, o.ClaimNext.ConfirmMs)
 	case *boardpb.Command_Heartbeat:
 		e.u64(62)
 		e.textField(1, o.Heartbeat.Key)
@@ -47,6 +48,7 @@ func (e *encoder) body(c *boardpb.Command) bool {
 		e.u64(63)
 		e.textField(1, o.Release.Key)
 		e.numberField(2, o.Release.Generation)
+		e.flagField(3, o.Release.Refund)
 	case *boardpb.Command_Complete:
 		e.complete(o.Complete)
 	default:
@@ -90,6 +92,7 @@ func (e *encoder) claim(o *boardpb.Claim) {
 	e.flagField(3, o.Takeover)
 	e.textsField(4, o.Keys)
 	e.signedField(5, o.WaitMs)
+	e.signedField(6, o.ConfirmMs)
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {

@@ -15,7 +15,9 @@ import (
 )
 
 // fill sets every field of a message, at any depth, to a value of its own.
-func fill(m protoreflect.Message, n *int) {
+func fill(m protoreflect.Message, n *int) { fillLevel(m, n, Level2) }
+
+func fillLevel(m protoreflect.Message, n *int, level uint32) {
 	fields := m.Descriptor().Fields()
 	byNumber := make([]protoreflect.FieldDescriptor, fields.Len())
 	for i := range byNumber {
@@ -23,22 +25,25 @@ func fill(m protoreflect.Message, n *int) {
 	}
 	slices.SortFunc(byNumber, func(a, b protoreflect.FieldDescriptor) int { return cmp.Compare(a.Number(), b.Number()) })
 	for _, d := range byNumber {
+		if level < Level2 && isLevel2Field(d) {
+			continue
+		}
 		if !d.IsList() {
-			m.Set(d, filled(m.NewField(d), d, n))
+			m.Set(d, filled(m.NewField(d), d, n, level))
 			continue
 		}
 		list := m.Mutable(d).List()
 		for range 2 {
-			list.Append(filled(list.NewElement(), d, n))
+			list.Append(filled(list.NewElement(), d, n, level))
 		}
 	}
 }
 
-func filled(v protoreflect.Value, d protoreflect.FieldDescriptor, n *int) protoreflect.Value {
+func filled(v protoreflect.Value, d protoreflect.FieldDescriptor, n *int, level uint32) protoreflect.Value {
 	*n++
 	switch d.Kind() {
 	case protoreflect.MessageKind:
-		fill(v.Message(), n)
+		fillLevel(v.Message(), n, level)
 		return v
 	case protoreflect.EnumKind:
 		return protoreflect.ValueOfEnum(protoreflect.EnumNumber(1 + *n%2))
@@ -368,6 +373,8 @@ func TestEncodingsMatchTheirGoldenVectors(t *testing.T) {
 			" 2de82d319b0271f81a526b20e22357a9",
 	}
 	for name, r := range records() {
+		proto.Reset(r.m)
+		fillLevel(r.m.ProtoReflect(), new(int), 1)
 		var e encoder
 		sum := r.sum(&e, "b1").Bytes()
 		got := hex.EncodeToString(e.b) + " " + hex.EncodeToString(sum[:])

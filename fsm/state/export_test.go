@@ -21,9 +21,12 @@ func (s *State) Derived() []string {
 			out = append(out, fmt.Sprintf("%s: "+format, append([]any{name}, args...)...))
 		}
 		for i := range b.queues {
-			b.queues[i].Scan(func(pos uint64, key string) bool { put("queue %d at %d: %s", i, pos, key); return true })
+			for p := range b.queues[i].byPriority {
+				b.queues[i].byPriority[p].Scan(func(pos uint64, key string) bool { put("queue %d at %d.%d: %s", i, p, pos, key); return true })
+			}
 			put("counts %v", b.counts[i])
 		}
+		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.holdings.Scan(func(h string) bool { put("holding %q", h); return true })
 		b.old.Scan(func(r replaced) bool { put("replaced %v", r); return true })
 		b.citing.Scan(func(at string) bool { put("cited %q", at); return true })

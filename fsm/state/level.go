@@ -33,6 +33,10 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 		return n >= 9
 	case "Ended":
 		return n >= 7
+	case "Claim":
+		return n >= 6
+	case "ClaimNext":
+		return n >= 5
 	case "Usage":
 		return n >= 8
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/tidwall/btree"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/planted"
 )
 
 // Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts,
@@ -19,7 +20,7 @@ func Status(l *boardpb.Lease) boardpb.ItemStatus {
 		return boardpb.ItemStatus_ITEM_STATUS_PARKED
 	case l.State == boardpb.LeaseState_LEASE_STATE_DONE:
 		return boardpb.ItemStatus_ITEM_STATUS_DONE
-	case l.Unmet > 0:
+	case l.Unmet > 0 && !planted.Bug("M42"):
 		return boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 	case l.FreeTMs > 0:
 		return boardpb.ItemStatus_ITEM_STATUS_DELAYED
