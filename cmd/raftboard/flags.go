@@ -165,6 +165,9 @@ func (a *app) prepare(cmd *cobra.Command, _ []string) error {
 	}
 	g := &a.g
 	form, text, err := render.ParseForm(g.output)
+	if g.output == string(render.FormCSV) && cmd.Name() == "results" {
+		form, err = render.FormCSV, nil
+	}
 	if err != nil {
 		return exitcode.Usagef("-o json", "%v", err)
 	}

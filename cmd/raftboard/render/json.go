@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -171,6 +172,9 @@ func appendRaw(dst, raw []byte, oneLine bool) []byte {
 
 // AppendString appends s as a JSON string; <, > and & stay as they are.
 func AppendString(dst []byte, s string) []byte {
+	if !strings.ContainsFunc(s, func(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
+		return append(append(append(dst, '"'), s...), '"') // most text needs no encoder
+	}
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
 	enc.SetEscapeHTML(false)

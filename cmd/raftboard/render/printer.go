@@ -20,6 +20,7 @@ const (
 	FormYAML     Form = "yaml"
 	FormName     Form = "name"
 	FormTemplate Form = "template"
+	FormCSV      Form = "csv" // only for commands that call CSVRow, so ParseForm does not accept it
 )
 
 // Forms lists the values of -o.

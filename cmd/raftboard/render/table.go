@@ -118,7 +118,9 @@ func (p *paper) visible(columns []Column, row []Cell) []Cell {
 }
 
 func (p *paper) text(s string) string {
-	s = strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ", "\t", " ").Replace(s)
+	for _, space := range []string{"\r\n", "\n", "\r", "\t"} {
+		s = strings.ReplaceAll(s, space, " ")
+	}
 	if p.terminal {
 		s = Safe(s)
 	}

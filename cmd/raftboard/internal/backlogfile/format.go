@@ -1,0 +1,67 @@
+package backlogfile
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Format is the syntax of a file.
+type Format string
+
+// The formats.
+const (
+	CSV       Format = "csv"
+	TSV       Format = "tsv"
+	JSON      Format = "json" // one array of rows; several documents are read as JSONLines
+	JSONLines Format = "jsonl"
+	Lines     Format = "lines"
+)
+
+// Valid reports whether f is one of the formats.
+func (f Format) Valid() bool { return slices.Contains([]Format{CSV, TSV, JSON, JSONLines, Lines}, f) }
+
+// jsonStart is a constant: it matches the start of JSON rows, but not a line such as "[draft] notes".
+var jsonStart = regexp.MustCompile(`^\s*(\{\s*["'}]|\[\s*["{\[]|\[[ \t]*\n)`)
+
+// detectFormat goes by the file's extension, then by its content and the columns that were asked for.
+func (r *reader) detectFormat(text string) (Format, error) {
+	switch strings.ToLower(filepath.Ext(r.opts.Name)) {
+	case ".csv":
+		return CSV, nil
+	case ".tsv", ".tab":
+		return TSV, nil
+	case ".json":
+		return JSON, nil
+	case ".jsonl", ".ndjson":
+		return JSONLines, nil
+	}
+	trimmed := strings.TrimSpace(text)
+	switch {
+	case jsonStart.MatchString(text), strings.HasPrefix(trimmed, "[") && json.Valid([]byte(trimmed)):
+		return JSON, nil
+	case strings.HasPrefix(trimmed, "sep="), r.opts.HeaderLine > 0, slices.ContainsFunc(r.required(), isNamedColumn):
+		return CSV, nil
+	case isJSONPerLine(trimmed):
+		return JSONLines, nil
+	}
+	for _, delimiter := range []byte(delimiters) {
+		if l := r.layoutWith(scanner{text: text, line: 1, delimiter: delimiter}); l.matching > 0 && l.matching == l.sampled {
+			return "", errorAt(0, "say which it is with --format csv or --format lines",
+				"the input could be a table with %q between its columns, or plain lines", delimiter)
+		}
+	}
+	return Lines, nil
+}
+
+// isJSONPerLine recognises strings or arrays as jq prints them. Bare numbers stay plain lines.
+func isJSONPerLine(text string) bool {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" && (line[0] != '"' && line[0] != '[' || !json.Valid([]byte(line))) {
+			return false
+		}
+	}
+	return text != ""
+}

@@ -1,0 +1,146 @@
+package backlogfile
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	delimiters = ",;\t|"
+	// sampleRecords is how many records are searched for the header. Options.HeaderLine reaches further.
+	sampleRecords = 100
+	// maxTitleRecords is how many records may be taken for a title when no column name marks the header.
+	maxTitleRecords = 10
+)
+
+// sepLine is a constant: it matches the line with which Excel is told the delimiter.
+var sepLine = regexp.MustCompile(`^"?(?i:sep)=([\t!#-~])"?[,;\t ]*\n`)
+
+// record is a row of the sample that is not blank.
+type record struct {
+	line       int
+	cells      []string
+	afterBlank bool
+	rest       scanner // reads what follows the record
+}
+
+// layout is one way to read the start of a table.
+type layout struct {
+	header   record
+	titles   int   // records above the header
+	named    int   // required columns that the header has
+	sampled  int   // records of the sample below the header
+	matching int   // those of them that are as wide as a header of several columns
+	err      error // the fault that ended the sample
+}
+
+func (l layout) score() []int {
+	return []int{l.named, min(width(l.header.cells), 2), l.matching, width(l.header.cells)}
+}
+
+// findLayout tries each delimiter and keeps the one that explains the start of the text best.
+func (r *reader) findLayout(text string, format Format) layout {
+	s, candidates := scanner{text: text, line: 1}, delimiters
+	if format == TSV {
+		candidates = "\t"
+		if len(r.required()) > 0 { // the names will show whether the file has tabs at all
+			candidates += delimiters
+		}
+	}
+	if m := sepLine.FindStringSubmatch(text); m != nil {
+		s.text, s.line, candidates = text[len(m[0]):], 2, m[1]
+	}
+	for ; s.line < r.opts.HeaderLine && s.text != ""; s.line++ {
+		_, s.text, _ = strings.Cut(s.text, "\n")
+	}
+	var best layout
+	for i := range len(candidates) {
+		s.delimiter = candidates[i]
+		l := r.layoutWith(s)
+		// A lone column that nobody named is no evidence for a delimiter, and a delimiter that
+		// occurs only inside the cells must not turn the real header into a title.
+		if i > 0 && l.named <= best.named && (width(l.header.cells) < 2 || l.titles > best.titles && 2*best.matching > best.sampled) {
+			continue
+		}
+		if i == 0 || slices.Compare(l.score(), best.score()) > 0 {
+			best = l
+		}
+	}
+	return best
+}
+
+func (r *reader) layoutWith(s scanner) layout {
+	sample, err := takeSample(s)
+	l := layout{err: err}
+	if len(sample) == 0 {
+		return l
+	}
+	if r.opts.HeaderLine == 0 {
+		l.titles = countTitles(sample)
+		most := r.countNamed(sample[l.titles].cells)
+		for i, rec := range sample {
+			if n := r.countNamed(rec.cells); n > most {
+				l.titles, most = i, n
+			}
+		}
+	}
+	l.header = sample[l.titles]
+	l.named = r.countNamed(l.header.cells)
+	columns := width(l.header.cells)
+	for _, rec := range sample[l.titles+1:] {
+		l.sampled++
+		if columns > 1 && len(rec.cells) >= columns && width(rec.cells) <= len(l.header.cells) {
+			l.matching++
+		}
+	}
+	return l
+}
+
+func takeSample(s scanner) ([]record, error) {
+	var sample []record
+	for blank := false; s.text != "" && len(sample) < sampleRecords; {
+		line := s.line
+		cells, err := s.next(nil)
+		if err != nil {
+			return sample, err
+		}
+		if width(cells) > 0 {
+			sample = append(sample, record{line: line, cells: cells, afterBlank: blank, rest: s})
+		}
+		blank = width(cells) == 0
+	}
+	return sample, nil
+}
+
+// countNamed counts the required columns that are among the cells.
+func (r *reader) countNamed(cells []string) (n int) {
+	for _, name := range r.required() {
+		if len(findColumn(cells, name)) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// countTitles finds the header by its shape. A title is narrower than the table, and it either
+// has one cell a line or is set off by a blank line.
+func countTitles(sample []record) (titles int) {
+	widest := 0
+	for i, rec := range sample[:min(len(sample)-1, maxTitleRecords+1)] {
+		columns := width(rec.cells)
+		if columns > widest && (widest == 1 || rec.afterBlank) {
+			below, asWide := sample[i+1:], 0
+			for _, row := range below {
+				if len(row.cells) >= columns {
+					asWide++
+				}
+			}
+			if 2*asWide > len(below) {
+				titles = i
+			}
+		}
+		widest = max(widest, columns)
+	}
+	return titles
+}

@@ -1,0 +1,252 @@
+package backlogfile
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/state"
+)
+
+func template(t testing.TB, text string) Template {
+	t.Helper()
+	key, err := ParseTemplate(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
+func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
+	const plain = "id,name,n\n007,Zoë,1\nb,\"x, y\",2\n"
+	encode := func(e encoding.Encoding) string {
+		text, err := e.NewEncoder().String(plain)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	for name, text := range map[string]string{
+		"plain":              plain,
+		"BOM and CRLF":       "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"),
+		"CR":                 strings.ReplaceAll(plain, "\n", "\r"),
+		"UTF-16":             encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM)),
+		"UTF-16 without BOM": encode(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)),
+		"UTF-32":             encode(utf32.UTF32(utf32.LittleEndian, utf32.UseBOM)),
+		"Latin-1":            encode(charmap.ISO8859_1),
+		"semicolons":         "id;name;n\n007;Zoë;1\nb;x, y;2",
+		"quoted semicolons":  "\"id\";\"name\";\"n\"\n\"007\";Zoë;1\nb;x, y;2",
+		"tabs":               "id\tname\tn\n007\tZoë\t1\nb\tx, y\t2\n",
+		"sep line":           "sep=:\nid:name:n\n007:Zoë:1\nb:x, y:2\n",
+		"title":              "Backlog\n" + plain,
+		"padded title":       "Backlog,,\nExported,today,\n,,\n" + plain,
+		"title with a comma": "Backlog, March\nid;name;n\n007;Zoë;1\nb;x, y;2",
+		"empty rows":         "\nid,name,n\n\n007,Zoë,1\n,,\n \nb,\"x, y\",2\n\n",
+		"empty columns":      ",id,name,n,\n,007,Zoë,1,\n,b,\"x, y\",2,,\n",
+		"spaces":             "id, name, n\n007, Zoë, 1\nb, \"x, y\", 2\n",
+		"joined files":       "\ufeffid,name,n\n007,Zoë,1\n\ufeffid,name,n\nb,\"x, y\",2\n",
+	} {
+		for _, key := range []string{"c/{ID}", "c/{@row}"} {
+			f, err := Read(strings.NewReader(text), Options{Name: "a.csv", Key: template(t, key)})
+			if err != nil || len(f.Items) != 2 || string(f.Items[0].Value) != `{"id":"007","name":"Zoë","n":"1"}` ||
+				string(f.Items[1].Value) != `{"id":"b","name":"x, y","n":"2"}` {
+				t.Errorf("%s, %s: %v, %v", name, key, f, err)
+			}
+		}
+	}
+}
+
+type example struct {
+	text, key string
+	opts      Options
+	want      string
+}
+
+func (e example) read(t testing.TB) (*File, error) {
+	e.opts.Key = template(t, cmp.Or(e.key, "c/{id}"))
+	return Read(strings.NewReader(e.text), e.opts)
+}
+
+func goodFiles() []example {
+	needs, table := Options{NeedsFrom: "after"}, Options{Format: CSV}
+	return []example{
+		{text: "", want: ""},
+		{text: "a b/c.go\r\n\n007\n", key: "c/{@row}", want: `1 c/1 "a b/c.go" | 3 c/2 "007"`},
+		{text: "[draft] a\n", key: "c/{@row}", want: `1 c/1 "[draft] a"`},
+		{text: "\"a\"\n\"b\"\n", key: "c/{line}", want: `1 c/a "a" | 2 c/b "b"`},
+		{text: "abc\n", key: "c/{line:hash}", want: `1 c/ba7816bf8f01cfea414140de "abc"`},
+		{text: "{ }", key: "c/{@hash}", want: `1 c/44136fa355b3678a1146ad16 {}`},
+		{text: "\xe8\n", key: "c/{@row}", opts: Options{Encoding: "windows-1250"}, want: `1 c/1 "č"`},
+		{text: "[\n {\"ID\": 12345678901234567890,\n \"x\": 1.10},\n {\"id\": \"b\"}]",
+			want: `2 c/12345678901234567890 {"ID":12345678901234567890,"x":1.10} | 4 c/b {"id":"b"}`},
+		{text: "[1]\n[2]\n", key: "c/{@row}", want: `1 c/1 [1] | 2 c/2 [2]`},
+		{text: "Job ID,t\na,\"1\n\"\"2\"\"\"\nb,5\" disk\n", key: "c/{job_id}",
+			want: `2 c/a {"Job ID":"a","t":"1\n\"2\""} | 4 c/b {"Job ID":"b","t":"5\" disk"}`},
+		{text: "id\tt\na\t\"x\" y\n", want: `2 c/a {"id":"a","t":"\"x\" y"}`},
+		{text: "id,t\na,1;2;3\nb,1;2;3\nc,1;2;3\n", key: "c/{@row}", opts: table,
+			want: `2 c/1 {"id":"a","t":"1;2;3"} | 3 c/2 {"id":"b","t":"1;2;3"} | 4 c/3 {"id":"c","t":"1;2;3"}`},
+		{text: ",id,x,x\n0,a,1,2\n", want: `2 c/a {"column_1":"0","id":"a","x":"1","x_4":"2"} | column 4 repeats the name "x" and is stored as "x_4"`},
+		{text: "id,x\na\n", want: `2 c/a {"id":"a","x":""} | rows with fewer cells than the header get empty ones (1, the first in line 2)`},
+		{text: strings.Repeat("title\n", 200) + "id\na\n", opts: Options{HeaderLine: 201}, want: `202 c/a {"id":"a"}`},
+		{text: "id,p\na,0.0\nb,\n", opts: Options{PriorityFrom: "P"}, want: `2 c/a {"id":"a","p":"0.0"} p0 | 3 c/b {"id":"b","p":""}`},
+		{text: "id;after\na;b, x/y,\nb;['q']\n", opts: needs,
+			want: `2 c/a {"id":"a","after":"b, x/y,"} [c/b x/y] | 3 c/b {"id":"b","after":"['q']"} [c/q]`},
+		{text: `{"id":8,"after":[7]}` + "\n" + `{"id":7}`, key: "c/{@row}", opts: needs, want: `1 c/1 {"id":8,"after":[7]} [c/2] | 2 c/2 {"id":7}`},
+	}
+}
+
+func TestRowsBecomeItems(t *testing.T) {
+	for _, e := range goodFiles() {
+		f, err := e.read(t)
+		if err != nil {
+			t.Errorf("%q: %v", e.text, err)
+			continue
+		}
+		var rows []string
+		for i, item := range f.Items {
+			row := fmt.Sprintf("%d %s %s", f.Lines[i], item.Key, item.Value)
+			if item.Priority != nil {
+				row += fmt.Sprint(" p", *item.Priority)
+			}
+			if len(item.Needs) > 0 {
+				row += fmt.Sprint(" ", item.Needs)
+			}
+			rows = append(rows, row)
+		}
+		if got := strings.Join(append(rows, f.Notes...), " | "); got != e.want {
+			t.Errorf("%q:\n got %s\nwant %s", e.text, got, e.want)
+		}
+	}
+}
+
+func badFiles() []example {
+	needs := Options{NeedsFrom: "after"}
+	return []example{
+		{text: "id\na\n\na\n", want: "line 4: the key c/a is also the key of line 2"},
+		{text: "id\na b\n", want: `line 2: "c/a b" is not a valid key`},
+		{text: "id,x\n,1\n", want: `line 2: the key needs the column "id"`},
+		{text: "name;x\na;1\n", want: `line 1: there is no column "id"; the columns are "name, x"`},
+		{text: strings.Repeat("title\n", 200) + "id\na\n", want: `line 1: there is no column "id"`},
+		{text: "Id,ID\na,b\n", want: "line 1: two columns"},
+		{text: "id,x\na,1,2\n", want: "line 2: the row has 3 cells"},
+		{text: "id,x\na,\"1\nb,2\nc,\"3\"\n", want: "line 2: a cell starts with a quote"},
+		{text: "id,x\na" + strings.Repeat(",", maxColumns), want: "line 2: the row has more than"},
+		{text: "id,p\na,10\n", opts: Options{PriorityFrom: "p"}, want: `line 2: the priority "10"`},
+		{text: "a,b\n1,2\n", key: "c/{@row}", want: "the input could be a table"},
+		{text: "id,x\na,é\nb,\xe9\n", want: "line 3: the text is not valid UTF-8"},
+		{text: "a\x00b\x00", want: "line 1: the text has a NUL"},
+		{text: "PK\x03\x04", want: "the input is a workbook"},
+		{text: "{\"id\":1}\n{\"id\":2\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
+		{text: "{\"id\":1}\n]\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
+		{text: "[{\"id\":1},\n{\"id\":2}", want: "line 2: the text is not valid JSON"},
+		{text: "007\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the line is not one JSON value"},
+		{text: "{\"id\":1,\n\"id\":2}", want: "line 2: a board cannot store"},
+		{text: "{\"id\":1}\n{}", want: `line 2: there is no column "id"`},
+		{text: `{"id":1}`, opts: needs, want: `there is no column "after"`},
+		{text: "id,after\na,1\n", key: "c/{@row}", opts: needs, want: `line 2: the row needs "1", but no row`},
+		{text: "id,after\na,\na,\nb,a\n", key: "c/{@row}", opts: needs, want: `line 4: the row needs "a", which is the id of both line 2 and line 3`},
+	}
+}
+
+func TestAFaultIsReportedWithItsLineAndANextStep(t *testing.T) {
+	for _, e := range badFiles() {
+		var fault *Error
+		if _, err := e.read(t); !errors.As(err, &fault) || !strings.HasPrefix(err.Error(), e.want) || fault.Hint == "" {
+			t.Errorf("%.60q: got %v, want %s", e.text, err, e.want)
+		}
+	}
+}
+
+func TestInputIsAcceptedUpToEachLimitAndRefusedBeyondIt(t *testing.T) {
+	for lim, want := range map[limits]string{
+		{fileBytes: 4, itemBytes: 12, rows: 2}: "<nil>",
+		{fileBytes: 3, itemBytes: 12, rows: 2}: "the input is larger than 3 bytes",
+		{fileBytes: 4, itemBytes: 11, rows: 2}: "line 2: the items take more than 11 bytes",
+		{fileBytes: 4, itemBytes: 12, rows: 1}: "line 2: the input has more than 1 rows",
+	} {
+		if _, err := read(strings.NewReader("a\nb\n"), Options{Key: template(t, "c/{line}")}, lim); fmt.Sprint(err) != want {
+			t.Errorf("%+v: got %v, want %s", lim, err, want)
+		}
+	}
+}
+
+func TestMalformedTemplatesAreRefused(t *testing.T) {
+	for _, text := range []string{"c/a", "c/{id", "c/{}", "c/{{id}}", "c/{id}}", "c d/{id}", "/{id}"} {
+		if _, err := ParseTemplate(text); err == nil {
+			t.Errorf("%q was accepted", text)
+		}
+	}
+}
+
+// Any input gives either an *Error or items that a board accepts.
+func FuzzRead(f *testing.F) {
+	for _, e := range append(goodFiles(), badFiles()...) {
+		if len(e.text) < 1000 {
+			f.Add(e.text, uint8(0), e.key == "", e.opts.NeedsFrom != "")
+		}
+	}
+	f.Fuzz(func(t *testing.T, text string, format uint8, byID, needs bool) {
+		e := example{text: text, opts: Options{Format: []Format{"", CSV, TSV, JSON, JSONLines, Lines}[format%6]}}
+		if !byID {
+			e.key = "c/{@row}"
+		}
+		if needs {
+			e.opts.NeedsFrom = "after"
+		}
+		file, err := e.read(t)
+		if err != nil {
+			if fault := new(Error); !errors.As(err, &fault) {
+				t.Fatalf("%T: %v", err, err)
+			}
+			return
+		}
+		seen := map[string]bool{}
+		for i, item := range file.Items {
+			_, _, why := board.CheckJSON(item.Value)
+			for _, key := range append(item.Needs, item.Key) {
+				why += state.CheckKey(key)
+			}
+			if why != "" || seen[item.Key] || file.Lines[i] < file.Lines[max(i-1, 0)] {
+				t.Fatalf("line %d: %v: %s", file.Lines[i], item, why)
+			}
+			seen[item.Key] = true
+		}
+	})
+}
+
+// Cells that encoding/csv wrote are read back unchanged.
+func FuzzCells(f *testing.F) {
+	f.Add("a;b|c", " \"x\"\n,y", uint8(0))
+	f.Add("", "\t", uint8(2))
+	f.Fuzz(func(t *testing.T, x, y string, delimiter uint8) {
+		if !utf8.ValidString(x) || !utf8.ValidString(y) || strings.ContainsAny(x+y, "\x00\r\ufeff") {
+			return
+		}
+		var text bytes.Buffer
+		w := csv.NewWriter(&text)
+		w.Comma = rune(delimiters[int(delimiter)%len(delimiters)])
+		if err := w.WriteAll([][]string{{"x", "id", "y"}, {x, "a", y}}); err != nil {
+			t.Fatal(err)
+		}
+		file, err := Read(&text, Options{Format: CSV, Key: template(t, "c/{id}")})
+		if err != nil || len(file.Items) != 1 {
+			t.Fatalf("%v, %v", file, err)
+		}
+		var got struct{ X, Y string }
+		if err := json.Unmarshal(file.Items[0].Value, &got); err != nil || got.X != x || got.Y != y {
+			t.Fatalf("%s, %v", file.Items[0].Value, err)
+		}
+	})
+}

@@ -1,0 +1,113 @@
+package backlogfile
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/render"
+)
+
+// readTable reads CSV or TSV. A row becomes a JSON object of strings.
+func (r *reader) readTable(text string, format Format) error {
+	l := r.findLayout(text, format)
+	header, s := l.header.cells, l.header.rest
+	if header == nil || l.err != nil && l.named < len(r.required()) {
+		return l.err
+	}
+	if l.titles > 0 {
+		r.note("line %d is the header, and the text above it is skipped; --header-line names another line", l.header.line)
+	}
+	for i, name := range header {
+		header[i] = strings.TrimSpace(name)
+		s.trim = s.trim || header[i] != name // "id, name" shows that spaces are only layout
+	}
+	if err := r.locate(l.header.line, header); err != nil {
+		return err
+	}
+	if err := r.checkColumns(l.header.line); err != nil {
+		return err
+	}
+	members, named := r.memberNames(header), width(header)
+	var cells []string
+	var value []byte
+	var short, repeated []int
+	for s.text != "" {
+		line := s.line
+		var err error
+		if cells, err = s.next(cells[:0]); err != nil {
+			return err
+		}
+		switch filled := width(cells); {
+		case filled == 0:
+			continue
+		case filled > len(header):
+			return errorAt(line, fmt.Sprintf("put quotes around a cell that contains %q, or name the real header with --header-line", s.delimiter),
+				"the row has %d cells, but the header in line %d has %d", filled, l.header.line, len(header))
+		case named > 1 && slices.Equal(cells, header):
+			repeated = append(repeated, line)
+			continue
+		case len(cells) < named:
+			short = append(short, line)
+			cells = append(cells, make([]string, named-len(cells))...)
+		}
+		value = append(value[:0], '{')
+		for i, cell := range cells[:min(len(cells), len(header))] {
+			if header[i] != "" || strings.TrimSpace(cell) != "" {
+				value = append(render.AppendString(append(value, members[i]...), cell), ',')
+			}
+		}
+		value[len(value)-1] = '}'
+		if err := r.add(line, bytes.Clone(value), cells); err != nil {
+			return err
+		}
+	}
+	if len(short) > 0 {
+		r.note("rows with fewer cells than the header get empty ones (%d, the first in line %d)", len(short), short[0])
+	}
+	if len(repeated) > 0 {
+		r.note("rows that repeat the header are skipped (%d, the first in line %d)", len(repeated), repeated[0])
+	}
+	return nil
+}
+
+// memberNames returns `"name":` for each column. A JSON object needs distinct names, so a column
+// with no name or a repeated one gets its number appended.
+func (r *reader) memberNames(header []string) [][]byte {
+	first := map[string]int{}
+	for i, name := range slices.Backward(header) {
+		first[name] = i + 1
+	}
+	members := make([][]byte, len(header))
+	for i, name := range header {
+		if name == "" {
+			name = fmt.Sprintf("column_%d", i+1)
+		}
+		for first[name] != 0 && first[name] != i+1 {
+			name = fmt.Sprintf("%s_%d", name, i+1)
+		}
+		if header[i] != "" && name != header[i] {
+			r.note("column %d repeats the name %s and is stored as %s", i+1, quote(header[i]), quote(name))
+		}
+		members[i] = append(render.AppendString(nil, name), ':')
+	}
+	return members
+}
+
+// readLines reads plain lines. A line becomes a JSON string.
+func (r *reader) readLines(text string) error {
+	if err := r.locate(1, []string{lineColumn}); err != nil {
+		return err
+	}
+	number := 0
+	for line := range strings.SplitSeq(text, "\n") {
+		if number++; strings.TrimSpace(line) == "" {
+			continue
+		}
+		if err := r.add(number, render.AppendString(nil, line), []string{line}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

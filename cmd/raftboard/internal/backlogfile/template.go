@@ -1,0 +1,102 @@
+package backlogfile
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"raftboard/fsm/state"
+)
+
+// The placeholders that are not columns.
+const (
+	rowNumber = "@row"
+	rowHash   = "@hash"
+)
+
+// KeyHint says how to get a valid and distinct key for any row.
+const KeyHint = "in --key, {@row} is the row's number, {@hash} a hash of the row, and {COLUMN:hash} a hash of one cell"
+
+// Template makes the key of a row.
+type Template struct {
+	placeholders []placeholder
+	tail         string
+}
+
+type placeholder struct {
+	before string // the literal text in front of it
+	name   string
+	hashed bool
+}
+
+func (p placeholder) isColumn() bool { return p.name != rowNumber && p.name != rowHash }
+
+// ParseTemplate reads a key with placeholders: {COLUMN}, {COLUMN:hash}, {@row} and {@hash}.
+func ParseTemplate(text string) (Template, error) {
+	t := Template{tail: text}
+	for strings.Contains(t.tail, "{") {
+		before, rest, _ := strings.Cut(t.tail, "{")
+		inside, rest, closed := strings.Cut(rest, "}")
+		name, hashed := strings.CutSuffix(strings.TrimSpace(inside), ":hash")
+		if !closed || name == "" || strings.Contains(name, "{") {
+			return t, fmt.Errorf("a placeholder in %q is not of the form {NAME}", text)
+		}
+		t.placeholders, t.tail = append(t.placeholders, placeholder{before, name, hashed}), rest
+	}
+	if len(t.placeholders) == 0 {
+		return t, fmt.Errorf("%q has no placeholder, so all rows would get the same key", text)
+	}
+	if why := state.CheckKey(t.expand(func(int) string { return "x" })); why != "" {
+		return t, fmt.Errorf("%q cannot make a valid key: %s", text, why)
+	}
+	return t, nil
+}
+
+// expand replaces each placeholder with the text that fill returns for its index.
+func (t Template) expand(fill func(int) string) string {
+	var key strings.Builder
+	for i, p := range t.placeholders {
+		text := fill(i)
+		if p.hashed {
+			text = hash([]byte(text))
+		}
+		key.WriteString(p.before)
+		key.WriteString(text)
+	}
+	key.WriteString(t.tail)
+	return key.String()
+}
+
+// hash has 96 bits, so that a collision is unlikely even among billions of rows.
+func hash(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:12])
+}
+
+// keyOf returns the key of the next row.
+func (r *reader) keyOf(line int, value []byte, cells []string) (string, error) {
+	for _, c := range r.keyColumns {
+		switch {
+		case c == nil:
+		case c.position < 0:
+			return "", r.missingColumn(line, c)
+		case c.in(cells) == "":
+			return "", errorAt(line, "fill it in; or "+KeyHint, "the key needs the column %q, which is empty", c.name)
+		}
+	}
+	key := r.opts.Key.expand(func(i int) string {
+		switch r.opts.Key.placeholders[i].name {
+		case rowNumber:
+			return strconv.Itoa(len(r.file.Items) + 1)
+		case rowHash:
+			return hash(value)
+		}
+		return r.keyColumns[i].in(cells)
+	})
+	if why := state.CheckKey(key); why != "" {
+		return "", errorAt(line, KeyHint, "%s is not a valid key: %s", quote(key), why)
+	}
+	return key, nil
+}
