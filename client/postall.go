@@ -1,0 +1,167 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// PostAllOptions are the options of PostAll. The zero value posts the list, or resumes it.
+type PostAllOptions struct {
+	// Afresh ignores how far an interrupted run got, so items that were purged since are posted
+	// again. The board does not record the progress of this run either.
+	Afresh bool
+	// DryRun stops after the checks.
+	DryRun bool
+	// WaitForRoom is how long each batch may wait for room on a full board.
+	WaitForRoom time.Duration
+	// Check runs after the built-in checks, and its error stops PostAll before the first write. It
+	// gets the items that no interrupted run has sent. Some of them may be on the board.
+	Check func(unsent []*boardpb.Item) error
+	// Progress gets the totals after each batch.
+	Progress func(Posted)
+}
+
+// Posted counts what PostAll did.
+type Posted struct {
+	New            int
+	Existing       int // posted before, and left as they were
+	Different      int // existing items whose value on the board is not the list's
+	FirstDifferent int // the index of the first one that PostAll met, if Different is above 0
+}
+
+// PostAll posts a list of any length in batches. Items go in the list's order, except that
+// prerequisites go before the items that need them. A need names an item of the list or of the
+// board. Duplicate keys, cycles and unknown needs are refused before anything is written; the board
+// checks keys, values and permissions batch by batch. The refusal of an item is an *ItemError.
+//
+// After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
+// list to post the rest: the board skips what it had, even items that were finished and purged since.
+// An item that exists with another value is not an error, so look at Posted.Different.
+//
+// The cluster must be at feature level 2.
+func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAllOptions) (Posted, error) {
+	var total Posted
+	list, err := newBacklog(items)
+	if err != nil || len(items) == 0 {
+		return total, err
+	}
+	id := list.id()
+	if err := b.checkBacklog(ctx, list, id, opts); err != nil || opts.DryRun {
+		return total, err
+	}
+	err = b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error {
+		for offset := 0; offset < len(items); {
+			op := &boardpb.Enqueue{Items: list.batch(offset), SkipExisting: true}
+			if !opts.Afresh {
+				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(len(items))}
+			}
+			res, sent, err := enqueueWhenRoom(ctx, loop, op, opts.WaitForRoom)
+			if refused, is := errors.AsType[*Error](err); is && refused.Result.FailedOp != nil {
+				return &ItemError{Index: list.order[offset+int(refused.Result.GetFailedOp())], Err: err}
+			}
+			if err != nil {
+				return err
+			}
+			tally := res.GetTally()
+			if total.Different == 0 && tally.GetDifferent() > 0 {
+				total.FirstDifferent = list.order[offset+int(tally.GetFirstDifferent())]
+			}
+			total.New += int(tally.GetPosted())
+			total.Existing += int(tally.GetExisting())
+			total.Different += int(tally.GetDifferent())
+			if opts.Progress != nil {
+				opts.Progress(total)
+			}
+			offset += sent
+		}
+		return nil
+	})
+	return total, err
+}
+
+// checkBacklog looks up the needs that are not in the list, and then runs the caller's check.
+// Items that were posted before are exempt, because their prerequisites may have been purged.
+func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) (err error) {
+	sent := 0
+	if !opts.Afresh {
+		if sent, err = b.backlogOffset(ctx, id); err != nil {
+			return err
+		}
+	}
+	var unsent []*boardpb.Item
+	found := map[string]bool{}
+	for _, i := range list.order[min(sent, len(list.order)):] {
+		item := list.items[i]
+		unsent = append(unsent, item)
+		for _, need := range list.needs[i] {
+			if _, listed := list.index[need]; listed || found[need] {
+				continue
+			}
+			if found[need], err = b.hasItem(ctx, need); err != nil {
+				return &ItemError{Index: i, Err: err}
+			}
+			if found[need] {
+				continue
+			}
+			posted, err := b.hasItem(ctx, item.Key)
+			if err != nil {
+				return &ItemError{Index: i, Err: err}
+			}
+			if !posted {
+				return refuseItem(i, boardpb.Code_CODE_NOT_FOUND, "correct the name, or post that item first",
+					"%s needs %s, which is neither in the list nor an item on the board", item.Key, need)
+			}
+		}
+	}
+	if opts.Check == nil {
+		return nil
+	}
+	return opts.Check(unsent)
+}
+
+// backlogOffset returns how many items of a list an interrupted run has sent. If the token may not
+// read the statistics it returns 0, so that the whole list is checked.
+func (b *Board) backlogOffset(ctx context.Context, id string) (int, error) {
+	stats, _, err := b.Stats(ctx, ReadOptions{})
+	if err != nil && !errors.Is(err, ErrForbidden) {
+		return 0, err
+	}
+	offset := 0
+	for _, space := range stats.GetSpaces() {
+		for _, unfinished := range space.GetUsage().GetBacklogs() {
+			if strings.HasSuffix(unfinished.GetId(), id) { // the board puts the producer in front
+				offset = max(offset, int(unfinished.GetOffset()))
+			}
+		}
+	}
+	return offset, nil
+}
+
+func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {
+	got, _, err := b.Get(ctx, key, ReadOptions{})
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return got.GetLease().GetPosted(), err
+}
+
+// enqueueWhenRoom repeats an Enqueue for as long as wait while the board is full, and returns how
+// many items it sent. Each try halves the batch, because the whole of it may never fit.
+func enqueueWhenRoom(ctx context.Context, loop *Loop, op *boardpb.Enqueue, wait time.Duration) (*boardpb.Result, int, error) {
+	deadline := time.Now().Add(wait)
+	for try := 0; ; try++ {
+		res, err := requireOK(loop.Enqueue(ctx, op))
+		left := time.Until(deadline)
+		if !errors.Is(err, ErrLimitBoardBytes) || left <= 0 && len(op.Items) == 1 {
+			return res, len(op.Items), err
+		}
+		if err := loop.c.rest(ctx, min(left, backoff(try, 10*time.Millisecond, 5*time.Second))); err != nil {
+			return nil, 0, err
+		}
+		op = &boardpb.Enqueue{Items: op.Items[:(len(op.Items)+1)/2], SkipExisting: op.SkipExisting, Backlog: op.Backlog}
+	}
+}

@@ -1,0 +1,33 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// withLoop runs a job of many commands under a loop of its own, so that each command takes effect
+// once without using up idempotency keys.
+func (b *Board) withLoop(ctx context.Context, label string, job func(context.Context, *Loop) error) error {
+	ctx = WithIdempotencyKey(ctx, "") // one key cannot identify several commands
+	loop, err := b.OpenLoop(ctx, LoopOptions{Label: label})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+		defer cancel()
+		_ = loop.Close(ctx) // the loop holds nothing, and it expires by itself
+	}()
+	return job(ctx, loop)
+}
+
+// requireOK turns an outcome other than ok, such as a hook's objection, into an error, because
+// the job cannot go on after it.
+func requireOK(res *boardpb.Result, err error) (*boardpb.Result, error) {
+	if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+		return nil, &Error{Result: res}
+	}
+	return res, err
+}
