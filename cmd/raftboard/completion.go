@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -19,7 +22,7 @@ const maxCompletions = 200
 // complete asks the board for candidates. It gives none rather than an error or a pause.
 func (a *app) complete(cmd *cobra.Command, ask func(context.Context) ([]string, error)) ([]string,
 	cobra.ShellCompDirective) {
-	if err := readEnv(cmd.Flags()); err != nil {
+	if err := readCommandEnv(cmd); err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	a.g.quiet, a.g.timeout = true, completionTime
@@ -43,22 +46,48 @@ func (a *app) completeKeys(cmd *cobra.Command, args []string, typed string) ([]s
 		if err != nil {
 			return nil, err
 		}
-		var out []string
-		for _, pattern := range []string{typed + "*", typed + "*/**"} {
-			answer, _, err := b.List(ctx, pattern, maxCompletions, "", a.reading())
-			if err != nil {
-				continue // a pattern that cannot match is no pattern
-			}
+		return keysStartingWith(typed, func(pattern, after string) (keys []string, next string, err error) {
+			answer, _, err := b.List(ctx, pattern, maxCompletions, after, a.reading())
 			for _, item := range answer.GetItems() {
-				out = append(out, item.GetKey())
+				keys = append(keys, item.GetKey())
 			}
-		}
-		return out, nil
+			return keys, answer.GetNext(), err
+		}), nil
 	})
 }
 
+// keysStartingWith collects candidates page by page, and says so if it leaves some out.
+func keysStartingWith(typed string, page func(pattern, after string) (keys []string, next string, err error)) []string {
+	var out []string
+	partial := false
+	for _, pattern := range []string{typed + "*", typed + "*/**"} {
+		after := ""
+		for start := len(out); len(out)-start < maxCompletions; {
+			keys, next, err := page(pattern, after)
+			if err != nil {
+				break // the pattern meets no namespace, or the time is up
+			}
+			if out, after = append(out, keys...), next; after == "" {
+				break
+			}
+		}
+		partial = partial || after != ""
+	}
+	if !partial {
+		return out
+	}
+	// A shell inserts the prefix that all candidates share, which the keys left out may not have.
+	// The typed text as a candidate prevents that, but shells ignore an empty one.
+	if typed != "" {
+		out = append(out, typed)
+	} else if !slices.ContainsFunc(out, func(key string) bool { return !strings.HasPrefix(key, out[0][:1]) }) {
+		out = nil
+	}
+	return cobra.AppendActiveHelp(out, "more keys match; type more of the key")
+}
+
 // completeClaims offers keys of held leases.
-func (a *app) completeClaims(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (a *app) completeClaims(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -67,13 +96,18 @@ func (a *app) completeClaims(cmd *cobra.Command, args []string, _ string) ([]str
 		if err != nil {
 			return nil, err
 		}
-		states := []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_FREE}
-		answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{States: states, Limit: maxCompletions}, a.reading())
-		var out []string
+		return a.claimsStartingWith(ctx, b, typed), nil
+	})
+}
+
+func (a *app) claimsStartingWith(ctx context.Context, b *client.Board, typed string) []string {
+	states := []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_FREE}
+	return keysStartingWith(typed, func(pattern, after string) (keys []string, next string, err error) {
+		answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, States: states, Limit: maxCompletions, After: after}, a.reading())
 		for _, row := range answer.GetLeases() {
-			out = append(out, row.GetLease().GetKey())
+			keys = append(keys, row.GetLease().GetKey())
 		}
-		return out, err
+		return keys, answer.GetNext(), err
 	})
 }
 

@@ -22,7 +22,9 @@ func (a *app) printDiff(versions []*boardpb.Entry) error {
 	after, before := versions[0], versions[1]
 	x, y := diffLines(before.GetValue()), diffLines(after.GetValue())
 	if len(x) > maxDiffLines || len(y) > maxDiffLines {
-		return exitcode.Usagef("raftboard history KEY -o json", "more than %d lines: too many to compare here", maxDiffLines)
+		hint := fmt.Sprintf("diff <(raftboard get %[1]s@%[2]d --raw | jq -r .) <(raftboard get %[1]s@%[3]d --raw | jq -r .)",
+			after.GetKey(), before.GetVersion(), after.GetVersion())
+		return exitcode.Usagef(hint, "more than %d lines: too many to compare here", maxDiffLines)
 	}
 	var b strings.Builder
 	for _, v := range []struct {

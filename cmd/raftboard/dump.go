@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -103,6 +104,9 @@ func (d *dumper) entry(ctx context.Context, b *client.Board, e *boardpb.Entry) e
 	d.last = e.GetKey()
 	for before := uint64(0); ; {
 		answer, _, err := b.History(ctx, e.GetKey(), 500, before, d.a.readingAt(d.f.atRev))
+		if errors.Is(err, client.ErrNotFound) {
+			return nil // the key was purged after its page was read
+		}
 		if err != nil {
 			return refused(err)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"os/user"
@@ -158,9 +159,16 @@ func readEnv(fs *pflag.FlagSet) error {
 	return err
 }
 
+// readCommandEnv also reads the variable of the global --key where the command's own --key hides it.
+func readCommandEnv(cmd *cobra.Command) error {
+	hidden := pflag.NewFlagSet("", pflag.ContinueOnError)
+	hidden.AddFlag(cmd.Root().PersistentFlags().Lookup("key"))
+	return cmp.Or(readEnv(cmd.Flags()), readEnv(hidden))
+}
+
 // prepare runs before every command: variables, checks of the global flags, the printer.
 func (a *app) prepare(cmd *cobra.Command, _ []string) error {
-	if err := readEnv(cmd.Flags()); err != nil {
+	if err := readCommandEnv(cmd); err != nil {
 		return err
 	}
 	g := &a.g

@@ -181,7 +181,7 @@ func noRepeats(raw []byte) error {
 			}
 		}
 		if len(stack) > maxDepth {
-			return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input is nested deeper than %d levels", maxDepth), "")
+			return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input is nested deeper than %d levels", maxDepth), "flatten the value, or store it as a JSON string")
 		}
 	}
 }

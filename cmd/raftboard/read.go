@@ -1,9 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"sort"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,7 +80,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			continue
 		}
 		o := entryObject(e, !f.meta)
-		if answer.GetMode() == boardpb.Mode_MODE_APPEND {
+		if answer.GetMode() == boardpb.Mode_MODE_APPEND || e.GetAppended() {
 			o.Add("count", answer.GetCount())
 		}
 		if answer.GetLease() != nil {
@@ -137,21 +138,43 @@ func (a *app) historyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			answer, read, err := b.History(ctx, args[0], limit, 0, a.readingAt(atRev))
+			if diff {
+				limit, since = 2, 0
+			}
+			answer, rev, err := historyPages(ctx, b, args[0], cmp.Or(limit, 50), since, a.readingAt(atRev))
 			if err != nil {
 				return refused(err)
 			}
 			if diff {
 				return a.printDiff(answer.GetEntries())
 			}
-			return a.printHistory(answer, read.Rev, since)
+			return a.printHistory(answer, rev, since)
 		}})
-	c.Flags().Uint32Var(&limit, "limit", 50, "at most this many versions, up to 500")
+	c.Flags().Uint32Var(&limit, "limit", 50, "at most this many versions")
 	c.Flags().Uint64Var(&since, "since", 0, "only versions written after this rev")
 	a.atRevFlag(c, &atRev)
 	c.Flags().BoolVar(&diff, "diff", false, "what the newest version changed, line by line")
 	c.ValidArgsFunction = a.completeKeys
 	return c
+}
+
+// historyPages reads up to limit versions, newest first. It stops at the page that reaches the rev since.
+func historyPages(ctx context.Context, b *client.Board, key string, limit uint32, since uint64, opts client.ReadOptions) (*wirepb.HistoryAnswer, uint64, error) {
+	all, read, err := b.History(ctx, key, limit, 0, opts)
+	if err != nil {
+		return nil, 0, err
+	}
+	for page := all; all.HasMore && len(page.Entries) > 0 && uint32(len(all.Entries)) < limit; {
+		last := page.Entries[len(page.Entries)-1]
+		if last.Rev <= since {
+			break
+		}
+		if page, _, err = b.History(ctx, key, limit-uint32(len(all.Entries)), last.Version, opts); err != nil {
+			return nil, 0, err
+		}
+		all.Entries, all.Marks, all.HasMore = append(all.Entries, page.Entries...), append(all.Marks, page.Marks...), page.HasMore
+	}
+	return all, read.Rev, nil
 }
 
 func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) error {
@@ -175,6 +198,9 @@ func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) erro
 	}
 	view.Object = render.Obj("rev", rev, "versions", view.Lines, "has_more", answer.GetHasMore(),
 		"oldest_version", answer.GetOldestVersion())
+	if answer.GetHasMore() && len(view.Lines) == len(answer.GetEntries()) {
+		a.warn("there are older versions: a larger --limit shows them")
+	}
 	return a.out.Print(view)
 }
 
@@ -184,8 +210,8 @@ func (a *app) atRevFlag(c *cobra.Command, rev *uint64) {
 	c.Flags().Uint64Var(rev, "at-rev", 0, "as it was right after this rev, as far as history is kept; 0 is now")
 }
 
-// maxListed bounds what list reads when it has to sort or filter by itself.
-const maxListed = 100_000
+// listPage is the most keys that a node lists in one answer.
+const listPage = 1000
 
 type listFlags struct {
 	limit        uint32
@@ -211,18 +237,22 @@ func (a *app) listCommand() *cobra.Command {
 	c.Flags().Uint32Var(&f.limit, "limit", 200, "at most this many keys")
 	c.Flags().StringVar(&f.author, "author", "", "only keys whose newest version is from this author")
 	c.Flags().StringVar(&f.sort, "sort", "key", "key, rev (newest first), bytes (largest first)")
-	c.Flags().StringVar(&f.after, "after", "", "continue behind this key")
+	c.Flags().StringVar(&f.after, "after", "", "continue behind this key, in the order of --sort")
 	a.atRevFlag(c, &f.atRev)
 	c.ValidArgsFunction = a.completeKeys
 	return c
 }
 
-// list reads as many pages as the flags need, at most maxListed keys.
+// listOrder compares two keys of a listing.
+type listOrder func(x, y *wirepb.ListItem) int
+
+// list reads as many pages as the flags need.
 func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
-	by := map[string]func(x, y *wirepb.ListItem) bool{
-		"key":   func(x, y *wirepb.ListItem) bool { return x.GetKey() < y.GetKey() },
-		"rev":   func(x, y *wirepb.ListItem) bool { return x.GetRev() > y.GetRev() },
-		"bytes": func(x, y *wirepb.ListItem) bool { return x.GetBytes() > y.GetBytes() },
+	byKey := func(x, y *wirepb.ListItem) int { return cmp.Compare(x.Key, y.Key) }
+	by := map[string]listOrder{
+		"key":   byKey,
+		"rev":   func(x, y *wirepb.ListItem) int { return cmp.Or(cmp.Compare(y.Rev, x.Rev), byKey(x, y)) },
+		"bytes": func(x, y *wirepb.ListItem) int { return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), byKey(x, y)) },
 	}[f.sort]
 	if by == nil {
 		return exitcode.Usagef("--sort rev", "--sort %q is none of key, rev, bytes", f.sort)
@@ -234,12 +264,11 @@ func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
 	if err != nil {
 		return err
 	}
-	whole := f.author != "" || f.sort != "key"
-	items, next, rev, err := a.listPages(ctx, b, pattern, f, whole)
+	items, rev, err := a.listPages(ctx, b, pattern, f, by)
 	if err != nil {
 		return err
 	}
-	sort.SliceStable(items, func(i, j int) bool { return by(items[i], items[j]) })
+	next := ""
 	if len(items) > int(f.limit) {
 		items = items[:f.limit]
 		next = items[f.limit-1].GetKey()
@@ -285,27 +314,44 @@ func summaryOf(it *wirepb.ListItem) string {
 	return it.GetSummary()
 }
 
-func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f listFlags, whole bool) (
-	items []*wirepb.ListItem, next string, rev uint64, err error) {
-	next = f.after
-	for {
-		page := uint32(1000)
-		if !whole {
-			page = min(page, f.limit-uint32(len(items)))
-		}
-		answer, read, err := b.List(ctx, pattern, page, next, a.readingAt(f.atRev))
+// listPages returns the first keys in the given order: more than the limit if there are more. A node
+// lists by key, so any other order has to look at every key, but it keeps only those that can be shown.
+func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f listFlags, by listOrder) (items []*wirepb.ListItem, rev uint64, err error) {
+	after, wanted, opts := f.after, int(f.limit)+1, a.readingAt(f.atRev)
+	var cursor *wirepb.ListItem
+	if f.sort != "key" && after != "" {
+		answer, _, err := b.List(ctx, after, 1, "", opts)
 		if err != nil {
-			return nil, "", 0, refused(err)
+			return nil, 0, refused(err)
 		}
-		rev = read.Rev
+		if len(answer.GetItems()) == 0 {
+			return nil, 0, refusal(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s does not exist, so it has no place in the order of --sort %s", after, f.sort),
+				"give --after another key of the last page, or use a larger --limit instead")
+		}
+		cursor, after = answer.GetItems()[0], ""
+	}
+	for {
+		page := listPage
+		if f.sort == "key" && f.author == "" {
+			page = min(page, wanted-len(items))
+		}
+		answer, read, err := b.List(ctx, pattern, uint32(page), after, opts)
+		if err != nil {
+			return nil, 0, refused(err)
+		}
 		for _, it := range answer.GetItems() {
-			if f.author == "" || it.GetAuthor() == f.author {
+			if (f.author == "" || it.GetAuthor() == f.author) && (cursor == nil || by(cursor, it) < 0) {
 				items = append(items, it)
 			}
 		}
-		next = answer.GetNext()
-		if next == "" || len(items) >= maxListed || !whole && len(items) >= int(f.limit) {
-			return items, next, rev, nil
+		after = answer.GetNext()
+		finished := after == "" || f.sort == "key" && len(items) >= wanted
+		if finished || len(items) >= 2*wanted {
+			slices.SortFunc(items, by)
+			items = items[:min(len(items), wanted)]
+		}
+		if finished {
+			return items, read.Rev, nil
 		}
 	}
 }

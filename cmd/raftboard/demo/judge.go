@@ -209,5 +209,7 @@ const maxProblems = 50
 func (r *Report) problem(format string, args ...any) {
 	if len(r.Problems) < maxProblems {
 		r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
+	} else if len(r.Problems) == maxProblems {
+		r.Problems = append(r.Problems, fmt.Sprintf("there are more problems; only the first %d are listed", maxProblems))
 	}
 }

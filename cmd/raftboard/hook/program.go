@@ -157,6 +157,8 @@ func (p *process) ask(ctx context.Context, line []byte) (a answer, err error) {
 		return a, errors.New("no answer in time")
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.EPIPE):
 		return a, errors.New("it ended without an answer")
+	case errors.Is(err, bufio.ErrBufferFull):
+		return a, fmt.Errorf("%w: its answer must be one line of at most %d bytes", err, answerBytes)
 	case err != nil:
 		return a, err
 	}
