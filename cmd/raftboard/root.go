@@ -52,7 +52,7 @@ func (a *app) root() *cobra.Command {
 	})
 	for id, commands := range map[string][]*cobra.Command{
 		groupData:    slices.Concat(a.dataCommands(), a.readCommands(), a.provenanceCommands()),
-		groupWork:    a.workCommands(),
+		groupWork:    append(a.workCommands(), a.resultsCommand(), a.purgeCommand()),
 		groupAgents:  a.agentCommands(),
 		groupBoards:  a.boardCommands(),
 		groupCluster: a.clusterCommands(),

@@ -33,10 +33,8 @@ func (r *reader) detectFormat(text string) (Format, error) {
 		return CSV, nil
 	case ".tsv", ".tab":
 		return TSV, nil
-	case ".json":
+	case ".json", ".jsonl", ".ndjson": // each of these names is used for both forms
 		return JSON, nil
-	case ".jsonl", ".ndjson":
-		return JSONLines, nil
 	}
 	trimmed := strings.TrimSpace(text)
 	switch {

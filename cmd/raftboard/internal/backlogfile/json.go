@@ -22,7 +22,9 @@ func (r *reader) readJSON(text string, format Format) error {
 	first, _, severalLines := strings.Cut(trimmed, "\n")
 	arrayPerLine := severalLines && json.Valid([]byte(first))
 	inArray := format == JSON && strings.HasPrefix(trimmed, "[") && !arrayPerLine
-	if inArray {
+	if !inArray {
+		r.file.Format = JSONLines
+	} else {
 		if _, err := dec.Token(); err != nil || !json.Valid([]byte(text)) {
 			return syntaxError(text, 0, true)
 		}

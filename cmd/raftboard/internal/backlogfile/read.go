@@ -59,6 +59,7 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	text = withoutCodeFence(text)
 	if r.file.Format = opts.Format; opts.Format == "" {
 		if r.file.Format, err = r.detectFormat(text); err != nil {
 			return nil, err

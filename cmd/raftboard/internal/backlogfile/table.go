@@ -29,6 +29,10 @@ func (r *reader) readTable(text string, format Format) error {
 	if err := r.checkColumns(l.header.line); err != nil {
 		return err
 	}
+	if l.named == 0 && r.opts.HeaderLine == 0 { // no name confirms that this line is a header at all
+		r.note("line %d names the columns: %s", l.header.line, quote(strings.Join(header, ", ")))
+	}
+	lastLabel := ""
 	members, named := r.memberNames(header), width(header)
 	var cells []string
 	var value []byte
@@ -58,10 +62,13 @@ func (r *reader) readTable(text string, format Format) error {
 				value = append(render.AppendString(append(value, members[i]...), cell), ',')
 			}
 		}
-		value[len(value)-1] = '}'
+		value[len(value)-1], lastLabel = '}', cells[0]
 		if err := r.add(line, bytes.Clone(value), cells); err != nil {
 			return err
 		}
+	}
+	if slices.Contains([]string{"total", "totals", "grandtotal", "sum"}, strings.TrimSuffix(foldName(lastLabel), ":")) {
+		r.note("line %d looks like a row of totals, but it becomes an item like any other row", r.file.Lines[len(r.file.Lines)-1])
 	}
 	if len(short) > 0 {
 		r.note("rows with fewer cells than the header get empty ones (%d, the first in line %d)", len(short), short[0])
@@ -100,10 +107,14 @@ func (r *reader) readLines(text string) error {
 	if err := r.locate(1, []string{lineColumn}); err != nil {
 		return err
 	}
-	number := 0
+	number, padded := 0, false
 	for line := range strings.SplitSeq(text, "\n") {
 		if number++; strings.TrimSpace(line) == "" {
 			continue
+		}
+		if !padded && line != strings.TrimSpace(line) { // a file's name may have such spaces
+			padded = true
+			r.note("line %d starts or ends with white space, which stays in the value", number)
 		}
 		if err := r.add(number, render.AppendString(nil, line), []string{line}); err != nil {
 			return err

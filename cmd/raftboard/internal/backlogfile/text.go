@@ -59,6 +59,16 @@ func (r *reader) readText(in io.Reader) (string, error) {
 	return strings.TrimRight(strings.TrimLeft(text, byteOrderMark), "\x1a\r"), nil
 }
 
+// withoutCodeFence removes a Markdown fence around the whole text, as models write it. The lines
+// keep their numbers.
+func withoutCodeFence(text string) string {
+	body, closed := strings.CutSuffix(strings.TrimRight(text, " \n"), "\n```")
+	if start := strings.IndexByte(body, '\n'); closed && start >= 0 && strings.HasPrefix(body, "```") {
+		return body[start:]
+	}
+	return text
+}
+
 func (r *reader) encodingOf(raw string) (encoding.Encoding, error) {
 	switch {
 	case strings.HasPrefix(raw, byteOrderMark):

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// commandsOnNewNode starts a node. Its run function executes a command line in this process and
+// checks the exit code.
+func commandsOnNewNode(t *testing.T) (b *client.Board, run func(status int, stdin, line string) (stdout, stderr string)) {
+	_, addr := launchNode(t)
+	c, err := client.Dial(client.Config{Endpoints: []string{addr}, As: "me"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	return c.Board("default"), func(status int, stdin, line string) (string, string) {
+		t.Helper()
+		a := testApp()
+		a.stdin = strings.NewReader(stdin)
+		root := a.root()
+		root.SetArgs(append(strings.Fields(line), "--endpoints", addr, "--as", "me", "--timeout", "1m"))
+		if got := exitcode.From(a.report(t.Context(), root.ExecuteContext(t.Context()))); got != status {
+			t.Fatalf("%s: exit code %d, want %d: %s", line, got, status, a.stderr)
+		}
+		return fmt.Sprint(a.stdout), fmt.Sprint(a.stderr)
+	}
+}
+
+func TestListSortsAllKeysAndContinuesInThatOrder(t *testing.T) {
+	t.Parallel()
+	_, run := commandsOnNewNode(t)
+	run(0, strings.Repeat("x\n", 101_000), "post --from - --key claims/{@row}")
+	run(0, "", "post claims/y 123456")
+	run(0, "", "post claims/z 12345")
+	for line, want := range map[string]string{
+		"--sort rev --limit 2":                    "claims/z claims/y",
+		"--sort bytes --limit 2 --after claims/y": "claims/z claims/1",
+		"--author me --limit 1 --after claims/1":  "claims/10",
+	} {
+		out, said := run(0, "", "list -o name "+line)
+		if keys := strings.Fields(out); strings.Join(keys, " ") != want || !strings.Contains(said, "--after "+keys[len(keys)-1]+",") {
+			t.Errorf("%s: got %q, %q; want %s", line, out, said, want)
+		}
+	}
+	run(exitcode.NotFound, "", "list --sort rev --after claims/missing")
+	for line, want := range map[string]int{"list --limit 2500": 2500, "list claims/*z": 1, "dump claims/22*": 1111, "diff claims/22* --limit 2000": 1111} {
+		if out, _ := run(0, "", line+" -o name"); strings.Count(out, "\n") != want {
+			t.Errorf("%s printed %d keys, want %d", line, strings.Count(out, "\n"), want)
+		}
+	}
+	if out, _ := run(0, strings.Repeat("x\n", 2500), "post --from - --key claims/{@row} --dry-run"); strings.Count(out, "\n") != 1+2500 {
+		t.Errorf("the table has %d lines", strings.Count(out, "\n"))
+	}
+}
+
+func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
+	t.Parallel()
+	b, run := commandsOnNewNode(t)
+	run(0, "", "board settings max_value_bytes=1000000")
+	txn := &boardpb.Txn{}
+	for range 60 {
+		txn.Ops = append(txn.Ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: "facts/a", Value: []byte("1")}}})
+	}
+	for range 10 {
+		if _, err := b.Do(t.Context(), &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for line, want := range map[string]int{"history facts/a": 50, "history facts/a --limit 550": 550, "history facts/a --limit 1000": 600, "dump --history": 600} {
+		if out, said := run(0, "", line+" -o name"); strings.Count(out, "\n") != want || strings.Contains(said, "larger --limit") != (want < 600) {
+			t.Errorf("%s printed %d versions and %q, want %d", line, strings.Count(out, "\n"), said, want)
+		}
+	}
+	run(0, "", "append results/me/log 1")
+	run(0, "", "append results/me/log 2")
+	if out, _ := run(0, "", "get results/me/log -o json"); !strings.Contains(out, `"count":2`) {
+		t.Errorf("appended items of an owned key are not counted: %s", out)
+	}
+	if out, _ := run(0, "", "dump results/** --history -o name"); strings.Count(out, "\n") != 2 {
+		t.Errorf("appended items of an owned key: %q", out)
+	}
+	for _, last := range []string{"old", "new"} { // one such version fills a page
+		run(0, strings.Repeat("x", 600_000)+"\n"+last, "append facts/big - --text")
+	}
+	if out, _ := run(0, "", "history facts/big --diff"); !strings.HasSuffix(out, "-old\n+new\n") {
+		t.Errorf("the diff starts with %.100q", out)
+	}
+	run(0, strings.Repeat("x\n", maxDiffLines+1), "append facts/big - --text")
+	if _, said := run(exitcode.Usage, "", "history facts/big --diff"); !strings.Contains(said, "raftboard get facts/big@2 --raw") {
+		t.Errorf("a long diff: %s", said)
+	}
+	if _, said := run(exitcode.Unacceptable, strings.Repeat("1", maxInput+1), "append facts/big -"); !strings.Contains(said, "reference") {
+		t.Errorf("a large input: %s", said)
+	}
+	if _, said := run(exitcode.Unacceptable, strings.Repeat("[", maxDepth+1), "txn -"); !strings.Contains(said, "flatten") {
+		t.Errorf("a deep input: %s", said)
+	}
+}
+
+func TestCompletionSaysThatMoreKeysMatchAndKeepsWhatWasTyped(t *testing.T) {
+	t.Parallel()
+	b, run := commandsOnNewNode(t)
+	run(0, strings.Repeat("x\n", maxCompletions+1), "post --from - --key claims/cpu-{@row}")
+	run(0, "", "post claims/gpu 1")
+	for typed, want := range map[string]string{"claims/": " claims/ _activeHelp_ more keys match", "claims/g": "[claims/gpu]", "": "[_activeHelp_"} {
+		if got := fmt.Sprint(testApp().claimsStartingWith(t.Context(), b, typed)); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", typed, got, want)
+		}
+	}
+}
+
+func TestCSVRefusesResultsWithTooManyDifferentFields(t *testing.T) {
+	sheet := &resultSheet{position: map[string]int{}}
+	for i := range maxResultFields + 1 {
+		if err := sheet.add(&wirepb.ItemResult{Result: fmt.Appendf(nil, `{"f%d":1}`, i)}); (err != nil) != (i == maxResultFields) {
+			t.Fatalf("field %d: %v", i, err)
+		}
+	}
+}

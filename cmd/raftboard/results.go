@@ -1,0 +1,104 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) resultsCommand() *cobra.Command {
+	c := leaf(verb{use: "results PATTERN", short: "Print the done items with their inputs and results",
+		long: "Items come in the order of their keys. Standard error says how many matching items are not done.\n" +
+			"This command also takes -o csv. The fields of the results are then columns, and text that a spreadsheet would run\n" +
+			"as a formula gets an apostrophe in front. -o jsonl leaves every value as it is.",
+		examples: [2]string{`raftboard results 'claims/*' -o csv > results.csv`, `raftboard results 'claims/*' -o jsonl | jq -r '"\(.result)  \(.input)"'`},
+		args:     cobra.ExactArgs(1),
+		run: func(ctx context.Context, args []string) error {
+			defer a.close()
+			return a.results(ctx, args[0])
+		}})
+	c.ValidArgsFunction = a.completeKeys
+	return c
+}
+
+func (a *app) results(ctx context.Context, pattern string) error {
+	b, err := a.board(ctx)
+	if err != nil {
+		return err
+	}
+	// The counts come first. Otherwise an item that is completed behind the page being read would
+	// be neither printed nor counted.
+	queue, _, err := b.Queue(ctx, pattern, a.reading())
+	if err != nil {
+		return refused(err)
+	}
+	notDone, statuses := unfinishedItems(queue.GetCounts())
+	rows := a.newRowStream("KEY", "+WORKER", "+ATTEMPTS", "+DONE", "+TOOK", "INPUT", "RESULT")
+	add := func(item *wirepb.ItemResult) error { return addResult(rows, item) }
+	end := func() error { return rows.end(render.Obj("not_done", notDone), "results") }
+	if a.out.Form == render.FormCSV {
+		sheet := &resultSheet{out: a.out, position: map[string]int{}}
+		add, end = sheet.add, sheet.print
+	}
+	done, incomplete := 0, 0
+	for item, err := range b.Results(ctx, pattern, a.reading()) {
+		if err != nil {
+			return refused(err)
+		}
+		if done++; item.InputGone || item.ResultGone {
+			incomplete++
+		}
+		if err := add(item); err != nil {
+			return err
+		}
+	}
+	if err := end(); err != nil {
+		return err
+	}
+	if incomplete > 0 {
+		a.warn("warning: the board no longer has the input or the result of %s; the output marks them as gone", countOf(incomplete, "item"))
+	}
+	switch {
+	case notDone > 0:
+		a.warn("%d done, %d not done (%s)", done, notDone, statuses)
+	case done == 0:
+		a.warn("no item matches %s", pattern)
+	}
+	return nil
+}
+
+// unfinishedItems counts the items that are not done, and lists them by status.
+func unfinishedItems(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
+	var parts []string
+	for _, status := range []struct {
+		name string
+		n    uint64
+	}{{"ready", c.GetReady()}, {"held", c.GetHeld()}, {"delayed", c.GetDelayed()}, {"blocked", c.GetBlocked()}, {"parked", c.GetParked()}} {
+		if total += status.n; status.n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", status.n, status.name))
+		}
+	}
+	return total, strings.Join(parts, ", ")
+}
+
+func addResult(rows *rowStream, item *wirepb.ItemResult) error {
+	o := render.Obj("key", item.Key, "input", render.Raw(item.Input), "result", render.Raw(item.Result), "worker", item.Worker,
+		"attempts", item.Attempts, "done_at", render.Time(item.DoneWallMs), "work_ms", item.WorkMs)
+	o.AddSet("result_ref", item.ResultRef)
+	o.AddSet("input_gone", item.InputGone)
+	o.AddSet("result_gone", item.ResultGone)
+	cell := func(value render.Raw, gone bool) string {
+		if gone {
+			return "(gone)"
+		}
+		return value.Text()
+	}
+	return rows.add(o, item.Key, item.Key, item.Worker, num(uint64(item.Attempts)), render.Time(item.DoneWallMs), render.Duration(item.WorkMs),
+		cell(item.Input, item.InputGone), cell(item.Result, item.ResultGone))
+}
