@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,8 +16,8 @@ import (
 )
 
 // Board is one board of the cluster. Its writes carry an idempotency key made by the
-// client, so they take effect once although they are retried; a worker that claims or
-// writes much opens a loop instead.
+// client, so they take effect once although they are retried; a worker that claims
+// opens a loop instead.
 //
 // Reads through one Client never go backwards: no answer shows a lower revision than an
 // earlier answer about the same board did, whatever node gave it.
@@ -29,18 +30,18 @@ type Board struct {
 	incarnation string // of the board this handle is bound to, once known
 	rev         uint64 // highest revision any answer showed
 	leases      map[leaseID]*Lease
-	shown       map[leaseID]bool // endings already told, at most maxShown
-	shownOrder  []leaseID
-	phasesRead  []*boardpb.PhaseInput // completed phases this handle was shown, the last one at the end
-}
+	shown       map[leaseID]time.Time // endings already told, and when each was last mentioned
+	sweepAt     int                   // the size of shown at which old entries are dropped
+	phasesRead  map[string]uint64     // the versions of completed phases that this handle was shown
 
-// maxBoards bounds the handles a client remembers; further ones are made anew each time.
-const maxBoards = 1024
+	lines waitLines
+}
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the
 // incarnation of the board that the first answer names: once the board was restored or
 // deleted and created again, its calls are refused with ErrReset, and a new call of
-// Board gives a handle of the new one.
+// Board gives a handle of the new one. The client remembers the handle of every name that it
+// was asked for; BoardOf makes one that it does not remember.
 func (c *Client) Board(name string) *Board {
 	if name == "" {
 		name = "default"
@@ -51,9 +52,7 @@ func (c *Client) Board(name string) *Board {
 		return b
 	}
 	b := c.newBoard(name)
-	if len(c.boards) < maxBoards {
-		c.boards[name] = b
-	}
+	c.boards[name] = b
 	return b
 }
 
@@ -67,7 +66,8 @@ func (c *Client) BoardOf(name, incarnation string) *Board {
 }
 
 func (c *Client) newBoard(name string) *Board {
-	b := &Board{c: c, name: name, leases: map[leaseID]*Lease{}, shown: map[leaseID]bool{}}
+	b := &Board{c: c, name: name, leases: map[leaseID]*Lease{}, shown: map[leaseID]time.Time{}, phasesRead: map[string]uint64{}}
+	b.lines.byTarget = map[string]*waitLine{}
 	b.writes = writes{c: c, send: b.applyOnce}
 	return b
 }
@@ -112,7 +112,9 @@ func (b *Board) wasReset() {
 
 // applyOnce sends a command of no loop under an idempotency key.
 func (b *Board) applyOnce(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
-	b.fillInputs(ctx, cmd)
+	if err := b.fillInputs(ctx, cmd); err != nil {
+		return nil, err
+	}
 	ans, err := b.submitKeyed(ctx, cmd)
 	if err != nil {
 		return nil, err
@@ -124,7 +126,11 @@ func (b *Board) applyOnce(ctx context.Context, cmd *boardpb.Command) (*boardpb.R
 // principal (SPEC F-7). Who is at that limit may still keep and end leases and loops, without an identity:
 // when the answer is lost, the command is not sent again.
 func (b *Board) submitKeyed(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	cmd.IdempotencyKey = identityFrom(ctx)
+	release, err := b.c.assignKey(ctx, cmd)
+	if err != nil {
+		return answer{}, err
+	}
+	defer release()
 	ans, err := b.submit(ctx, cmd)
 	if err != nil || ans.result.GetCode() != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS || !keepsOrEnds(cmd) || stringFrom(ctx, identityKey) != "" {
 		return ans, err
@@ -143,13 +149,6 @@ func keepsOrEnds(cmd *boardpb.Command) bool {
 	return false
 }
 
-func identityFrom(ctx context.Context) string {
-	if key := stringFrom(ctx, identityKey); key != "" {
-		return key
-	}
-	return randomHex(16)
-}
-
 func randomHex(n int) string {
 	raw := make([]byte, n)
 	rand.Read(raw) // never fails (crypto/rand since Go 1.24)
@@ -158,10 +157,14 @@ func randomHex(n int) string {
 
 // submit completes a new command of this board and sends it.
 func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	b.address(ctx, cmd)
+	return b.resubmit(ctx, cmd)
+}
+
+func (b *Board) address(ctx context.Context, cmd *boardpb.Command) {
 	cmd.Board = b.name
 	cmd.Incarnation = b.Incarnation()
 	cmd.CallId = stringFrom(ctx, callIDKey)
-	return b.resubmit(ctx, cmd)
 }
 
 // resubmit sends a complete command, perhaps not for the first time, and takes from its
@@ -171,13 +174,18 @@ func (b *Board) resubmit(ctx context.Context, cmd *boardpb.Command) (answer, err
 	if err != nil {
 		return ans, err
 	}
-	if ans.result.Code == boardpb.Code_CODE_RESET {
-		b.wasReset()
-		return ans, nil
-	}
-	b.learned(ans.result.Incarnation, ans.result.Rev)
-	b.told(cmd.Loop, ans.result.Ended)
+	b.observe(cmd, ans.result)
 	return ans, nil
+}
+
+// observe takes from an answer what the handle keeps.
+func (b *Board) observe(cmd *boardpb.Command, res *boardpb.Result) {
+	if res.Code == boardpb.Code_CODE_RESET {
+		b.wasReset()
+		return
+	}
+	b.learned(res.Incarnation, res.Rev)
+	b.told(cmd.Loop, res.Ended)
 }
 
 // Consistency of a read (DESIGN 6).
@@ -237,10 +245,16 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 		opts.Consistency = fresher
 		return b.read(ctx, opts, proto.Clone(req).(*wirepb.ReadRequest))
 	}
-	b.told(req.Loop, ans.read.Ended)
+	if b.told(req.Loop, ans.read.Ended) && opts.Loop != nil {
+		b.acknowledgeEndings(ctx, opts.Loop)
+	}
 	if res := ans.read.Failure; res != nil {
 		if res.Code == boardpb.Code_CODE_RESET {
 			b.wasReset()
+		}
+		if res.Field == "query" && strings.Contains(res.Message, "no query this server knows") {
+			res.Code, res.Message = boardpb.Code_CODE_NOT_ACTIVE, "this node is older than the client and does not know this query"
+			res.Hint = "upgrade the nodes, or use an older client"
 		}
 		return nil, Read{}, &Error{Result: res}
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -22,6 +23,7 @@ type ClaimOptions struct {
 // With ClaimOptions.Wait a claim whose key is held, delayed or not there to be taken waits on the
 // board, in the order of arrival, across changes of the leader and lost connections. It is
 // granted in the commit that frees the key. If that does not come in time, the outcome is timeout.
+// When the board has no room for another wait, the claim polls instead, behind those that wait there.
 //
 // ctx is the context of the work and not of the call alone: when it ends, the lease is
 // let go and runs out. So derive it, and cancel it when the work function returns. If
@@ -46,6 +48,9 @@ func (l *Loop) ClaimAll(ctx context.Context, keys []string, opts ClaimOptions) (
 
 // ClaimNext asks for the first claimable posted item that matches pattern; none is the
 // outcome timeout, with the namespace's counts. The rest is as in Claim.
+//
+// Under WithIdempotencyKey it sends one command only. Below feature level 2 that may not reach the
+// end of a long queue: Result.Next is then set, and ClaimOptions.After continues there.
 func (l *Loop) ClaimNext(ctx context.Context, pattern string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
 	op := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), After: opts.After}
 	return l.claim(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
@@ -56,11 +61,13 @@ func millis(d time.Duration) *int64 {
 	if d == 0 {
 		return nil
 	}
-	ms := d.Milliseconds()
-	if ms == 0 && d > 0 {
-		ms = 1
-	}
+	ms := wholeMillis(d)
 	return &ms
+}
+
+// wholeMillis never turns a duration into 0, which the nodes read as "not given".
+func wholeMillis(d time.Duration) int64 {
+	return cmp.Or(d.Milliseconds(), int64(cmp.Compare(d, 0)))
 }
 
 func (l *Loop) claim(ctx, work context.Context, opts ClaimOptions, cmd *boardpb.Command) (*Lease, *boardpb.Result, error) {
@@ -82,12 +89,10 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 	}
 	var ans answer
 	var err error
-	mine := stringFrom(ctx, identityKey) != "" // of the caller's: one command alone may go under it
-	if opts.Wait == 0 || !mine {
-		ans, err = l.submit(ctx, work, cmd)
-	}
-	if opts.Wait > 0 && err == nil && (mine || passes(ans.result)) {
+	if stringFrom(ctx, identityKey) != "" { // of the caller's: one command alone may go under it
 		ans, err = l.submit(ctx, work, waiting(cmd, opts.Wait))
+	} else {
+		ans, err = l.claimWithin(ctx, work, cmd, opts.Wait)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -215,8 +220,15 @@ func (l *Loop) disown(cmd *boardpb.Command) {
 // giveBack releases a grant that nobody awaits; if even that gets no answer, the lease is
 // let go and runs out.
 func (l *Loop) giveBack(key string, generation uint64) {
-	op := &boardpb.Release{Key: key, Generation: generation}
-	if _, err := l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}}); err != nil {
+	release := func(refund bool) (answer, error) {
+		op := &boardpb.Release{Key: key, Generation: generation, Refund: refund}
+		return l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
+	}
+	ans, err := release(true)                                 // nobody worked on the item, so it keeps its attempt
+	if ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE { // feature level 1 has no refunds
+		_, err = release(false)
+	}
+	if err != nil {
 		l.addLetGo(&boardpb.LeaseRef{Key: key, Generation: generation})
 	}
 }

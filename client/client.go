@@ -43,7 +43,8 @@ type Config struct {
 	// unreachable or knows no leader. It is shorter than Timeout, because then nothing
 	// is under way that would be worth waiting for, and longer than an election.
 	NoLeader time.Duration
-	// OnState hears of connections made and lost. OnEnded hears of each lease that ended
+	// OnState hears of connections made and lost, and once of each endpoint that was tried
+	// and refused or stayed silent. OnEnded hears of each lease that ended
 	// without its holder's doing, once. Both are called on goroutines of the client and
 	// must return quickly; they may be nil.
 	OnState func(State)
@@ -100,8 +101,10 @@ type Client struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup // every goroutine of this client
 
-	routes *router
-	keeper *keeper
+	routes     *router
+	keeper     *keeper
+	lanes      *lanes
+	phaseWaits turn // has maxPhaseWaits places
 
 	mu     sync.Mutex
 	closed bool
@@ -133,7 +136,7 @@ func Dial(cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	c := &Client{cfg: cfg, boards: map[string]*Board{}}
+	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits)}
 	base, cancel := context.WithCancel(context.Background())
 	md := metadata.Pairs("x-raftboard-client", cfg.Name)
 	if cfg.As != "" {
@@ -159,9 +162,13 @@ func (c *Client) tokens() tokens { return c.cfg.tokens() }
 func (c Config) tokens() tokens { return tokens{c.Token, c.TokenFile} }
 
 // Close ends all calls, watches, connections and renewals of this client and waits for
-// its goroutines. It sends nothing: loops left open end by their ttl, leases by their
+// its goroutines. Loops left open end by their ttl, leases by their
 // duration; end them first with Loop.Close to free them at once.
+//
+// Close sends nothing, unless a board is running short of idempotency keys. It then takes up to
+// two seconds to free those that this client made. Without Close they count for an hour.
 func (c *Client) Close() error {
+	c.forgetLanes()
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
@@ -194,7 +201,7 @@ type StateKind int
 // The kinds of State.
 const (
 	StateConnected    StateKind = iota + 1 // a session or a watch is open
-	StateReconnecting                      // it broke; the client tries again, elsewhere if it can
+	StateReconnecting                      // it broke or could not be made; the client tries again, elsewhere if it can
 )
 
 // String names the kind as logs show it.

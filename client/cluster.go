@@ -88,8 +88,12 @@ func (cl *Cluster) StepDown(ctx context.Context, to string) (*wirepb.StepDownRes
 func (cl *Cluster) Settings(ctx context.Context, grace *time.Duration) (*wirepb.SettingsResponse, error) {
 	req := &wirepb.SettingsRequest{}
 	if grace != nil {
-		ms := grace.Milliseconds()
-		req.GraceMs, req.IdempotencyKey = &ms, identityFrom(ctx)
+		ms := wholeMillis(*grace)
+		key, release := cl.c.keyFor(ctx)
+		defer release()
+		// This call does not learn whether one of its tries is still under way.
+		cl.c.lanes.record(&boardpb.Command{IdempotencyKey: key}, nil, true)
+		req.GraceMs, req.IdempotencyKey = &ms, key
 	}
 	return ask(ctx, cl.c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.SettingsResponse, error) {
 		return s.Settings(ctx, req)
@@ -99,7 +103,9 @@ func (cl *Cluster) Settings(ctx context.Context, grace *time.Duration) (*wirepb.
 // Snapshot copies a consistent snapshot of the whole state to w and says up to which
 // entry it reaches. A stream that breaks is an error: begin anew with an empty w.
 func (cl *Cluster) Snapshot(ctx context.Context, w io.Writer) (index, term uint64, err error) {
-	ep, err := cl.c.connected(ctx, anywhere)
+	opening, cancel := cl.c.withCallLimits(ctx)
+	defer cancel()
+	ep, err := cl.c.connected(opening, anywhere)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -126,11 +132,8 @@ func (cl *Cluster) Snapshot(ctx context.Context, w io.Writer) (index, term uint6
 // goes on to another node, and a lost answer is repeated only if repeat.
 func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Context, wirepb.ClusterClient) (T, error)) (T, error) {
 	var none T
-	if _, own := ctx.Deadline(); !own {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.cfg.Timeout)
-		defer cancel()
-	}
+	ctx, cancel := c.withCallLimits(ctx)
+	defer cancel()
 	var last *Error
 	for n := 0; ; n++ {
 		ep, healthy := c.routes.pick(atLeader)
@@ -138,6 +141,14 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 			if err := c.rest(ctx, backoff(n-1, 50*time.Millisecond, time.Second)); err != nil {
 				break
 			}
+		}
+		until, _ := ctx.Deadline()
+		ep, silent := c.routes.firstReachable(ctx, ep, tryTime(until, n))
+		if silent != nil {
+			if c.mayTry(ctx) != nil {
+				break
+			}
+			continue
 		}
 		resp, err := askOne(ctx, ep, n, repeat, fn)
 		if err == nil {
@@ -162,7 +173,7 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 		}
 	}
 	if repeat || last == nil {
-		return none, c.routes.unheard(boardpb.Proposed_PROPOSED_NO, ctx.Err(), "no node gave an answer")
+		return none, c.routes.unheard(boardpb.Proposed_PROPOSED_NO, contextError(ctx), "no node gave an answer")
 	}
 	return none, last
 }

@@ -23,7 +23,7 @@ func (c *Client) CreateCredential(ctx context.Context, cred *boardpb.Credential,
 		sum := sha256.Sum256([]byte(secret))
 		made.SecretSum, token = sum[:], "rbt_"+made.Id+"_"+secret
 	}
-	put := &boardpb.CredentialPut{Credential: made, TtlMs: ttl.Milliseconds()}
+	put := &boardpb.CredentialPut{Credential: made, TtlMs: wholeMillis(ttl)}
 	if _, err = c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_CredentialPut{CredentialPut: put}}); err != nil {
 		return "", "", err
 	}

@@ -28,6 +28,7 @@ type request struct {
 	repeat bool
 	held   bool // the server may take as long as the try lasts
 	want   place
+	late   *lateAnswers // nil: an answer that comes after its try is dropped
 }
 
 // answer is what came back. sentAt is the moment before the try that was answered was
@@ -37,6 +38,7 @@ type answer struct {
 	read   *wirepb.ReadResponse
 	sentAt time.Time
 	wait   time.Duration // before the next try, when the node asked for it
+	from   string        // the address that was asked
 	led    bool          // the node named a leader
 	leases []*Lease      // made of what the result grants; loop.go fills it in
 }
@@ -66,7 +68,7 @@ func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 // parts of a restore are numbered.
 func harmless(cmd *boardpb.Command) bool {
 	switch cmd.Op.(type) {
-	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_RestorePart:
+	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_RestorePart, *boardpb.Command_ForgetLanes:
 		return true
 	}
 	return false
@@ -109,8 +111,9 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		if !own && leaderless {
 			d = min(d, max(c.cfg.NoLeader-time.Since(start), shortestTry))
 		}
-		ans, v, err := ep.try(ctx, d, req)
-		if v == answered && proposed == boardpb.Proposed_PROPOSED_UNKNOWN && ans.result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED {
+		ans, v, err := c.tryReachable(ctx, ep, d, req)
+		c.lanes.record(req.apply.GetCommand(), ans.result, v == unknown)
+		if v == answered && proposed == boardpb.Proposed_PROPOSED_UNKNOWN && hidesEarlierTries(req.apply.GetCommand(), ans.result) {
 			return answer{}, unanswered(proposed, err, "an answer was lost, and then: %s", ans.result.Message)
 		}
 		if v == answered || v == refusedAll {
@@ -126,7 +129,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 				req.apply.Command.Seq, req.apply.Command.IdempotencyKey = 0, ""
 			}
 			if !req.repeat {
-				return answer{}, unanswered(proposed, err, "the answer of %s was lost: %v", ep.addr, err)
+				return answer{}, unanswered(proposed, err, "the answer of %s was lost: %v", ans.from, err)
 			}
 		}
 		leaderless = v == notDone && !ans.led // with a leader it is only busy
@@ -136,11 +139,21 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	}
 }
 
+// hidesEarlierTries tells a refusal that leaves open whether an earlier try of the command ran.
+func hidesEarlierTries(cmd *boardpb.Command, res *boardpb.Result) bool {
+	return res.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED || loopForgotten(cmd.GetLoop(), res)
+}
+
+// loopForgotten tells that the board does not know a loop, nor the answers that it had for it.
+func loopForgotten(loop string, res *boardpb.Result) bool {
+	return res.GetCode() == boardpb.Code_CODE_NOT_FOUND && loop != "" && res.Loop == loop
+}
+
 func (c *Client) mayTry(ctx context.Context) error {
 	if c.ctx.Err() != nil {
 		return ErrClosed
 	}
-	return ctx.Err()
+	return contextError(ctx)
 }
 
 // givenUp is the error of a call whose tries all failed. What a node said of itself (too
@@ -178,6 +191,22 @@ func heldTime(deadline time.Time) time.Duration {
 	return max(min(heldTry, time.Until(deadline)), shortestTry)
 }
 
+// tryReachable makes one try within d: at ep, or at another endpoint if ep does not connect.
+func (c *Client) tryReachable(ctx context.Context, ep *endpoint, d time.Duration, req request) (ans answer, v verdict, err error) {
+	began := time.Now()
+	if ep, err = c.routes.firstReachable(ctx, ep, d); err != nil {
+		return answer{}, notDone, err
+	}
+	d = max(d-time.Since(began), shortestTry)
+	if req.late != nil {
+		ans, v, err = ep.tryAndListen(ctx, d, req)
+	} else {
+		ans, v, err = ep.try(ctx, d, req)
+	}
+	ans.from = ep.addr
+	return ans, v, err
+}
+
 // try asks this endpoint once, within d.
 func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answer, verdict, error) {
 	began := time.Now()
@@ -192,10 +221,11 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 		}
 		return answer{}, notDone, err
 	}
-	resp, at, sent, err := s.call(ctx, d-time.Since(began), req.onSession(d))
+	resp, at, sent, err := s.call(ctx, d-time.Since(began), req.onSession(d), req.held)
 	if err == nil {
 		ans, v := e.judge(req, resp)
 		if ans.result != nil && e.c.tokens().replaced(s.token, &Error{Result: ans.result}) {
+			e.drop(s) // the next call must not wait until the claims that wait on s are over
 			s.finish(errTokenReplaced)
 			return ans, notDone, errTokenReplaced
 		}

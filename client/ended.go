@@ -1,6 +1,9 @@
 package client
 
 import (
+	"context"
+	"maps"
+	"slices"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -18,31 +21,63 @@ type Ended struct {
 	Refused    *boardpb.Result // set when the credential ended: the lease is not renewed any more, and runs out
 }
 
-// maxShown bounds the memory of endings told. A server repeats one only until the floor
-// passes the answer that carried it, which is at most a window of calls later.
-const maxShown = 4096
+// A node repeats an ending until the loop writes again, so the client remembers which ones it has
+// shown. Beyond minShown of them, it forgets those that no answer has mentioned for shownFor.
+const (
+	minShown = 4096
+	shownFor = time.Hour
+)
+
+// maxUntold is how many endings a board keeps for one loop at feature level 1.
+const maxUntold = 64
 
 // told takes the endings an answer carries: each is shown once, through the lease it
-// concerns if this client holds it, and through Config.OnEnded.
-func (b *Board) told(loop string, list []*boardpb.Ended) {
+// concerns if this client holds it, and through Config.OnEnded. It reports whether any was news.
+func (b *Board) told(loop string, list []*boardpb.Ended) (news bool) {
+	var losers []*Loop
 	for _, e := range list {
 		id := leaseID{e.Key, e.Generation}
 		if lease := b.lease(id); lease != nil {
 			lease.lose(e.Cause, e.WallMs, false)
-			continue
+			losers, news = append(losers, lease.loop), true
+		} else if b.show(id) {
+			b.call(Ended{
+				Board: b.name, Loop: loop, Key: e.Key, Generation: e.Generation,
+				Cause: e.Cause, Wall: time.UnixMilli(e.WallMs).UTC(),
+			})
+			news = true
 		}
-		b.tell(Ended{
-			Board: b.name, Loop: loop, Key: e.Key, Generation: e.Generation,
-			Cause: e.Cause, Wall: time.UnixMilli(e.WallMs).UTC(),
-		})
 	}
+	if len(list) >= maxUntold { // the board may have left older endings out
+		for _, l := range slices.Compact(losers) {
+			l.doubtLeases()
+		}
+	}
+	return news
 }
 
-// tell calls the callback unless this ending was shown before.
-func (b *Board) tell(e Ended) {
-	if b.show(leaseID{e.Key, e.Generation}) {
-		b.call(e)
+// doubtLeases has every lease of the loop confirmed by a heartbeat.
+func (l *Loop) doubtLeases() {
+	if l.manual {
+		return // the client sends nothing for it unasked
 	}
+	for _, lease := range l.Leases() {
+		lease.inDoubt.Store(true)
+	}
+	l.c.keeper.hurry(l)
+}
+
+// acknowledgeEndings tells the board that a read has shown the endings of an attached loop, so that
+// the next process does not show them again. It extends no lease and takes no rev.
+func (b *Board) acknowledgeEndings(ctx context.Context, l *Loop) {
+	if !l.attached {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstTry)
+	defer cancel()
+	op := &boardpb.LoopKeepalive{Acknowledge: true}
+	// If this fails, as it does at feature level 1, the endings are only shown once more.
+	_, _ = b.submit(ctx, &boardpb.Command{Loop: l.id, Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: op}})
 }
 
 func (b *Board) call(e Ended) {
@@ -55,16 +90,13 @@ func (b *Board) call(e Ended) {
 func (b *Board) show(id leaseID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.shown[id] {
-		return false
+	_, known := b.shown[id]
+	b.shown[id] = time.Now()
+	if len(b.shown) > max(minShown, b.sweepAt) {
+		maps.DeleteFunc(b.shown, func(_ leaseID, last time.Time) bool { return time.Since(last) > shownFor })
+		b.sweepAt = 2 * len(b.shown)
 	}
-	if len(b.shownOrder) == maxShown {
-		delete(b.shown, b.shownOrder[0])
-		b.shownOrder = b.shownOrder[1:]
-	}
-	b.shown[id] = true
-	b.shownOrder = append(b.shownOrder, id)
-	return true
+	return !known
 }
 
 func (b *Board) lease(id leaseID) *Lease {

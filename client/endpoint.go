@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -35,6 +36,8 @@ type endpoint struct {
 	conn   *grpc.ClientConn
 	board  wirepb.BoardClient
 	health health // guarded by router.mu
+
+	reported atomic.Int32 // what Config.OnState last heard
 
 	configured bool // in the Config: never given up
 	member     bool // in the newest list of members; guarded by router.mu
@@ -142,13 +145,7 @@ func (e *endpoint) connect(ctx context.Context) error {
 		case connectivity.Shutdown:
 			return ErrClosed
 		case connectivity.TransientFailure:
-			e.mu.Lock()
-			err := e.dialed
-			e.mu.Unlock()
-			if err == nil {
-				err = errors.New("the connection failed")
-			}
-			return err
+			return e.dialError()
 		}
 		if !e.conn.WaitForStateChange(ctx, state) {
 			return errConnect
@@ -218,6 +215,7 @@ func (e *endpoint) begin() {
 	e.opening = nil
 	e.mu.Unlock()
 	if err == nil {
+		e.reported.Store(reportedUp)
 		e.c.state(StateConnected, e.addr, nil)
 	}
 }

@@ -66,7 +66,9 @@ var ErrExportDamaged = errors.New("the export is cut off or was changed")
 // begin anew with an empty w.
 func (b *Board) Export(ctx context.Context, w io.Writer) (Exported, error) {
 	x := &exportWriter{w: bufio.NewWriterSize(w, 64<<10), sum: sha256.New()}
-	opening, cancel := context.WithTimeout(ctx, b.c.cfg.Timeout)
+	limited, stop := b.c.withCallLimits(ctx)
+	defer stop()
+	opening, cancel := context.WithTimeout(limited, b.c.cfg.Timeout)
 	defer cancel()
 	for n := 0; ; n++ {
 		ep, err := b.c.connected(opening, anywhere)

@@ -11,6 +11,7 @@ const (
 	WindowSize      = windowSize
 	MaxLeases       = maxLeases
 	LoopsPerCommand = loopsPerCommand
+	MaxUntold       = maxUntold
 	MaxReason       = maxReason
 )
 

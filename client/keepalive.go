@@ -37,7 +37,7 @@ const (
 	shortestInterval = 50 * time.Millisecond
 	shortestRound    = 200 * time.Millisecond
 	// roundsAtOnce of one board are under way at most. One board never holds up another.
-	roundsAtOnce = 4
+	roundsAtOnce = 64
 	// loopsPerCommand is what one keepalive may renew, and maxLeases what it may let go:
 	// the nodes refuse more.
 	loopsPerCommand = 256
@@ -152,9 +152,7 @@ func (k *keeper) round(b *Board, u *upkeep, loops []*Loop) {
 		// A round ends while time is left for another: each try is shorter than what
 		// the lease next to its deadline has left.
 		ctx, cancel := context.WithTimeout(k.c.ctx, max(min(interval, left/2, k.c.cfg.Timeout), shortestRound))
-		_, err := b.keepalive(ctx, part)
-		ok = ok && err == nil
-		b.heartbeats(ctx, loopsOf(part))
+		ok = b.renewAll(ctx, part, 3*interval) && ok
 		cancel()
 	}
 
@@ -241,31 +239,21 @@ func fitting(loops []*Loop) (part []renewal) {
 	return part
 }
 
-func loopsOf(part []renewal) []*Loop {
-	loops := make([]*Loop, len(part))
-	for i, r := range part {
-		loops[i] = r.loop
-	}
-	return loops
-}
-
-// keepalive sends one renewal for loops of this board, with the leases they let go, and
-// moves the deadlines of the leases it covers: those granted below the floor it carried.
-func (b *Board) keepalive(ctx context.Context, part []renewal) (answer, error) {
+// keepaliveOf makes one renewal for loops of a board, with the leases they let go.
+func keepaliveOf(part []renewal) *boardpb.Command {
 	op := &boardpb.LoopKeepalive{}
 	for _, r := range part {
 		op.Loops = append(op.Loops, &boardpb.LoopRenewal{Loop: r.loop.id, Floor: r.floor})
 		op.LetGo = append(op.LetGo, r.letGo...)
 	}
-	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: op}})
-	if err == nil {
-		_, err = refusal(ans.result)
-	}
-	if err != nil {
-		for _, r := range part {
-			r.loop.notRenewed(err)
-		}
-		return answer{}, err
+	return &boardpb.Command{Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: op}}
+}
+
+// keptAlive takes the answer to a keepalive, and moves the deadlines of the leases it covers:
+// those granted below the floor it carried.
+func keptAlive(part []renewal, ans answer) error {
+	if _, err := refusal(ans.result); err != nil {
+		return err
 	}
 	status := map[string]*boardpb.LoopStatus{}
 	for _, s := range ans.result.Loops {
@@ -278,7 +266,7 @@ func (b *Board) keepalive(ctx context.Context, part []renewal) (answer, error) {
 		}
 		r.acknowledged(ans.sentAt)
 	}
-	return ans, nil
+	return nil
 }
 
 // notRenewed looks whether what a keepalive failed with is for good.
@@ -327,23 +315,5 @@ func (r renewal) acknowledged(sentAt time.Time) {
 func (l *Lease) coveredBy(floor uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.explicit && (l.grantSeq == 0 || l.grantSeq < floor)
-}
-
-// heartbeats renews, one by one, the leases that keepalives do not cover: granted above
-// the floor because an earlier call still waits, or claimed again after being let go.
-func (b *Board) heartbeats(ctx context.Context, loops []*Loop) {
-	for _, l := range loops {
-		floor := l.win.lowest()
-		for _, lease := range l.Leases() {
-			if lease.coveredBy(floor) || time.Until(lease.Deadline()) > lease.duration*2/3 {
-				continue
-			}
-			op := &boardpb.Heartbeat{Key: lease.id.key, Generation: lease.id.generation}
-			cmd := &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: op}}
-			if _, err := lease.write(ctx, cmd); errors.Is(err, ErrUnavailable) {
-				return // the next round tries again
-			}
-		}
-	}
+	return !l.explicit && !l.inDoubt.Load() && (l.grantSeq == 0 || l.grantSeq < floor)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -30,6 +31,7 @@ type Lease struct {
 	cancel     context.CancelCauseFunc
 	stopFollow func() bool // stops watching the context of the work
 	lost       chan struct{}
+	inDoubt    atomic.Bool // it may have ended without the board saying so
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -161,7 +163,7 @@ func (l *Lease) RetryAfter() time.Duration {
 
 // Fail gives the item back with a reason, claimable again after retryAfter.
 func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error) {
-	op := &boardpb.Fail{Key: l.id.key, Generation: l.id.generation, Reason: reason, RetryAfterMs: retryAfter.Milliseconds()}
+	op := &boardpb.Fail{Key: l.id.key, Generation: l.id.generation, Reason: reason, RetryAfterMs: wholeMillis(retryAfter)}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
@@ -189,6 +191,11 @@ func (l *Lease) write(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resul
 	if err != nil {
 		return nil, err
 	}
+	return l.written(ans)
+}
+
+// written applies the answer to a command under this lease.
+func (l *Lease) written(ans answer) (*boardpb.Result, error) {
 	res, err := refusal(ans.result)
 	if cause, over := overBy(err); over {
 		l.lose(cause, ans.result.WallMs, false)

@@ -24,6 +24,7 @@ func TestTheClientsLimitsAreThoseOfTheStateMachine(t *testing.T) {
 	}{
 		{"seqs in flight", client.WindowSize, state.InFlight},
 		{"leases of a loop", client.MaxLeases, state.MaxLeases},
+		{"endings kept for a loop", client.MaxUntold, state.MaxUntold},
 		{"bytes of a reason", client.MaxReason, state.MaxText},
 		{"ms that a claim waits", int(client.MaxWait.Milliseconds()), state.MaxWaitMs},
 		{"ms that a loop waits for news", int(client.MaxNewsWait.Milliseconds()), state.MaxFileWaitMs},
@@ -63,7 +64,7 @@ func TestTheFullestKeepaliveOfTheClientIsTheFullestTheNodesTake(t *testing.T) {
 
 func TestWhoHasNoIdempotencyKeysLeftEndsTheWorkItHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
 		c, ctx := dial(t, cluster, "w1", cluster.Addrs()...), background(t)
 		b, l := c.Board("default"), openLoop(t, c, client.LoopOptions{TTL: time.Hour})
 		for _, key := range []string{"claims/a", "claims/b", "claims/c", "claims/d"} {

@@ -48,7 +48,7 @@ func (b *Board) OpenLoop(ctx context.Context, opts LoopOptions) (*Loop, error) {
 	if nonce == "" {
 		nonce = randomHex(16)
 	}
-	op := &boardpb.LoopOpen{Nonce: nonce, ParentLoop: opts.Parent, TtlMs: opts.TTL.Milliseconds(), Label: opts.Label}
+	op := &boardpb.LoopOpen{Nonce: nonce, ParentLoop: opts.Parent, TtlMs: wholeMillis(opts.TTL), Label: opts.Label}
 	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 	if err != nil {
 		return nil, err
@@ -120,7 +120,9 @@ func (l *Loop) Ended() <-chan struct{} { return l.ended }
 
 // apply is how the shared writes of this loop are sent.
 func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
-	l.b.fillInputs(ctx, cmd)
+	if err := l.b.fillInputs(ctx, cmd); err != nil {
+		return nil, err
+	}
 	ans, err := l.submit(ctx, ctx, cmd)
 	if err != nil {
 		return nil, err
@@ -176,16 +178,16 @@ func (l *Loop) seq(ctx context.Context) (seq, floor uint64, err error) {
 	if seq, floor, ok := l.win.give(); ok {
 		return seq, floor, nil
 	}
-	if _, own := ctx.Deadline(); !own {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, l.c.cfg.Timeout)
-		defer cancel()
-	}
+	ctx, cancel := l.c.withCallTimeout(ctx)
+	defer cancel()
 	return l.win.begin(ctx, l.ended)
 }
 
 // check notices that the server considers the loop as ended.
 func (l *Loop) check(res *boardpb.Result) {
+	if !l.attached && loopForgotten(l.id, res) { // the board issued this id, so the loop has ended
+		res.Code, res.Hint = boardpb.Code_CODE_LOOP_ENDED, "open another"
+	}
 	if res.Code == boardpb.Code_CODE_LOOP_ENDED {
 		l.end(res)
 	}
@@ -252,6 +254,14 @@ func (l *Loop) Close(ctx context.Context) error {
 // Keepalive renews the loop and its leases once, now. Only a loop opened with Manual, or
 // attached, needs it.
 func (l *Loop) Keepalive(ctx context.Context) (*boardpb.Result, error) {
-	ans, err := l.b.keepalive(ctx, []renewal{l.renewal()})
-	return ans.result, err
+	part := []renewal{l.renewal()}
+	ans, err := l.b.submit(ctx, keepaliveOf(part))
+	if err == nil {
+		err = keptAlive(part, ans)
+	}
+	if err != nil {
+		l.notRenewed(err)
+		return nil, err
+	}
+	return ans.result, nil
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,29 +45,60 @@ func (b *Board) wasShown(rows ...*wirepb.PhaseAnswer) {
 		if p.GetStatus() != boardpb.PhaseStatus_PHASE_STATUS_COMPLETED || row.GetData() == nil {
 			continue
 		}
-		others := slices.DeleteFunc(slices.Clone(b.phasesRead), func(in *boardpb.PhaseInput) bool { return in.Phase == p.Id })
-		b.phasesRead = append(others[max(0, len(others)-maxInputs+1):], &boardpb.PhaseInput{Phase: p.Id, Version: p.Version})
+		b.phasesRead[p.Id] = p.Version
 	}
 }
 
 // fillInputs names what this handle read to a write or complete of a phase that names no inputs
 // (SPEC PH-11); the server takes those that the phase depends on. A command under a key of the
 // caller's stays as it is, because a repeat must have the same body.
-func (b *Board) fillInputs(ctx context.Context, cmd *boardpb.Command) {
+func (b *Board) fillInputs(ctx context.Context, cmd *boardpb.Command) (err error) {
 	if stringFrom(ctx, identityKey) != "" {
-		return
+		return nil
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	switch op := cmd.Op.(type) {
 	case *boardpb.Command_PhaseWrite:
 		if len(op.PhaseWrite.Inputs) == 0 {
 			op.PhaseWrite = proto.CloneOf(op.PhaseWrite) // the caller may send its own again
-			op.PhaseWrite.Inputs = b.phasesRead
+			op.PhaseWrite.Inputs, err = b.inputsOf(ctx, op.PhaseWrite.Phase)
 		}
 	case *boardpb.Command_PhaseComplete:
 		if len(op.PhaseComplete.Inputs) == 0 {
-			op.PhaseComplete.Inputs = b.phasesRead
+			op.PhaseComplete.Inputs, err = b.inputsOf(ctx, op.PhaseComplete.Phase)
+		}
+	}
+	return err
+}
+
+// inputsOf lists the phases that this handle read. If a command cannot name so many, it lists only
+// the dependencies of the given phase, which always fit.
+func (b *Board) inputsOf(ctx context.Context, phase string) (inputs []*boardpb.PhaseInput, err error) {
+	b.mu.Lock()
+	read := maps.Clone(b.phasesRead)
+	b.mu.Unlock()
+	ids := slices.Sorted(maps.Keys(read))
+	if len(ids) > maxInputs {
+		ids, err = b.dependenciesOf(ctx, phase)
+	}
+	for _, id := range ids {
+		if version, ok := read[id]; ok {
+			inputs = append(inputs, &boardpb.PhaseInput{Phase: id, Version: version})
+		}
+	}
+	return inputs, err
+}
+
+// dependenciesOf uses the list of phases, because a read of the phase itself would leave a receipt.
+func (b *Board) dependenciesOf(ctx context.Context, phase string) ([]string, error) {
+	for after := ""; ; {
+		page, _, err := b.Phases(ctx, after, 0, ReadOptions{})
+		for _, row := range page.GetPhases() {
+			if row.GetPhase().GetId() == phase {
+				return row.Phase.Dependencies, nil
+			}
+		}
+		if after = page.GetNext(); after == "" {
+			return nil, err
 		}
 	}
 }
@@ -142,7 +174,7 @@ func (b *Board) Phase(ctx context.Context, id string, wait time.Duration, opts R
 	for until := time.Now().Add(wait); ; {
 		asked := time.Now()
 		q := &wirepb.PhaseQuery{Phase: id, WaitMs: max(0, until.Sub(asked).Milliseconds())}
-		resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Phase{Phase: q}})
+		resp, at, err := b.readPhase(ctx, q, opts)
 		got := resp.GetPhase()
 		// One attempt waits no longer than a call may take. An answer that came at once is
 		// the caller's own phase, for which the server does not wait.
@@ -154,6 +186,23 @@ func (b *Board) Phase(ctx context.Context, id string, wait time.Duration, opts R
 			return got, at, err
 		}
 	}
+}
+
+// maxPhaseWaits is how many reads of one client wait for phases at the nodes, where each takes the
+// place of a call in flight.
+const maxPhaseWaits = 256
+
+// readPhase sends one query. If too many wait already, it waits here for a while instead.
+func (b *Board) readPhase(ctx context.Context, q *wirepb.PhaseQuery, opts ReadOptions) (*wirepb.ReadResponse, Read, error) {
+	switch {
+	case q.WaitMs == 0:
+	case b.c.phaseWaits.tryTake():
+		defer b.c.phaseWaits.give()
+	default:
+		_ = b.c.rest(ctx, min(pollEvery, time.Duration(q.WaitMs)*time.Millisecond)) // the read reports a context that ended
+		q.WaitMs = 0
+	}
+	return b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Phase{Phase: q}})
 }
 
 // PhasesWithData lists phases with the data that the caller may read. A page ends with the phase

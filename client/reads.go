@@ -178,7 +178,11 @@ func (c *Client) Boards(ctx context.Context) (*wirepb.BoardsAnswer, error) {
 
 // admin sends a command of the cluster under an idempotency key.
 func (c *Client) admin(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
-	cmd.IdempotencyKey = identityFrom(ctx)
+	release, err := c.assignKey(ctx, cmd)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	cmd.CallId = stringFrom(ctx, callIDKey)
 	ans, err := c.do(ctx, cmd)
 	if err != nil {

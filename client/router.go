@@ -105,6 +105,7 @@ func (r *router) answered(ep *endpoint, nodeID string, leader *wirepb.Leader) {
 	}
 	r.learn(leader)
 	r.mu.Unlock()
+	ep.reportAnswer()
 	r.heard(ep)
 }
 
@@ -132,6 +133,8 @@ func (r *router) failed(ep *endpoint, kind failureKind, cause error, leader *wir
 	}
 	if kind == failedBusy {
 		defer r.heard(ep)
+	} else {
+		defer ep.reportFailure(kind, cause)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,7 +13,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxPending bounds the calls in flight on one session; further calls wait.
+// maxPending bounds the calls in flight on one session; further calls wait. Claims that wait on the
+// board do not count, or idle workers would keep writes and renewals out.
 const maxPending = 1024
 
 // The bounds of one message with several calls.
@@ -82,26 +83,38 @@ var errTryOver = errors.New("no answer in time")
 // call sends one request and waits for its answer until ctx ends, at most d. sent says whether
 // the node may have seen it; without an answer that is the difference between unknown and
 // not done.
-func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.SessionRequest) (
+func (s *session) call(ctx context.Context, d time.Duration, req *wirepb.SessionRequest, held bool) (
 	resp *wirepb.SessionResponse, at time.Time, sent bool, err error) {
 	x := s.spare()
 	x.timer.Reset(d)
-	if err := s.room(ctx, x.timer.C); err != nil {
-		return nil, at, false, err
+	if !held {
+		if err := s.room(ctx, x.timer.C); err != nil {
+			return nil, at, false, err
+		}
+		defer func() { <-s.slots }()
 	}
-	defer func() { <-s.slots }()
 	x.req = req
 	if err := s.begin(x); err != nil {
 		return nil, at, false, err
 	}
-	told := false
+	queue := s.queue
 	select {
-	case <-x.done:
-		told = true
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-x.timer.C:
-		err = errTryOver
+	case queue <- x: // nearly always
+		queue = nil
+	default:
+	}
+	told := false
+	for !told && err == nil {
+		select {
+		case queue <- x:
+			queue = nil
+		case <-x.done:
+			told = true
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-x.timer.C:
+			err = errTryOver
+		}
 	}
 	x.timer.Stop()
 	s.mu.Lock()
@@ -157,7 +170,7 @@ func (s *session) spare() *exchange {
 	return x
 }
 
-// begin registers a call and queues it. The queue has a place for every slot.
+// begin registers a call.
 func (s *session) begin(x *exchange) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,11 +182,6 @@ func (s *session) begin(x *exchange) error {
 	}
 	s.lastID++
 	x.req.Id = s.lastID
-	select {
-	case s.queue <- x:
-	default: // only cancels can have filled it: the node has stopped reading
-		return errors.New("the session's queue is full")
-	}
 	s.pending[x.req.Id] = x
 	return nil
 }
@@ -360,6 +368,7 @@ func (s *session) closeIfDone() {
 
 func (s *session) end(err error) {
 	s.cancel()
+	s.ep.reported.Store(reportedDown)
 	s.ep.drop(s)
 	defer s.ep.exit()
 	s.mu.Lock()

@@ -46,7 +46,8 @@ func (l *Loop) WaitForNewsAfter(ctx context.Context, rev uint64, wait time.Durat
 // key and not a seq: a seq that is open for minutes would hold back the floor of the loop, and
 // with it the loop's other calls.
 func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
-	cmd.IdempotencyKey = identityFrom(ctx)
+	key, release := l.c.keyFor(ctx)
+	cmd.IdempotencyKey = key
 	ctx, cancel := context.WithTimeout(ctx, waitOf(cmd)+l.c.cfg.Timeout)
 	defer cancel()
 	ans, err := l.b.submit(ctx, cmd)
@@ -65,9 +66,10 @@ func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, e
 		ans, err = l.b.resubmit(ctx, cmd)
 	}
 	if err != nil {
-		l.c.start(func() { l.disown(cmd) })
+		l.c.start(func() { defer release(); l.disown(cmd) })
 		return ans, err
 	}
+	release()
 	ans.leases = l.adopt(work, cmd, ans)
 	l.check(ans.result)
 	return ans, nil
@@ -112,15 +114,15 @@ func waitOf(cmd *boardpb.Command) time.Duration {
 	return time.Duration(max(cmd.GetClaim().GetWaitMs(), cmd.GetClaimNext().GetWaitMs(), cmd.GetFileWait().GetWaitMs())) * time.Millisecond
 }
 
-// waiting is a claim that was answered, to be sent again as one that waits.
+// waiting is a claim that was answered, to be sent again as a new command that waits so long.
 func waiting(cmd *boardpb.Command, wait time.Duration) *boardpb.Command {
 	cmd = proto.CloneOf(cmd)
 	cmd.Seq, cmd.Floor, cmd.IdempotencyKey = 0, 0, ""
 	switch op := cmd.Op.(type) {
 	case *boardpb.Command_Claim:
-		op.Claim.WaitMs = *millis(wait)
+		op.Claim.WaitMs = wholeMillis(wait)
 	case *boardpb.Command_ClaimNext:
-		op.ClaimNext.WaitMs = *millis(wait)
+		op.ClaimNext.WaitMs = wholeMillis(wait)
 	}
 	return cmd
 }
@@ -128,8 +130,10 @@ func waiting(cmd *boardpb.Command, wait time.Duration) *boardpb.Command {
 // passes tells that what is in the way of a claim may go by itself, so that waiting helps.
 func passes(res *boardpb.Result) bool {
 	switch res.GetOutcome() {
-	case boardpb.Outcome_OUTCOME_HELD, boardpb.Outcome_OUTCOME_TIMEOUT, boardpb.Outcome_OUTCOME_NOT_READY:
+	case boardpb.Outcome_OUTCOME_HELD, boardpb.Outcome_OUTCOME_TIMEOUT:
 		return true
+	case boardpb.Outcome_OUTCOME_NOT_READY: // delayed or blocked, not parked
+		return res.RetryAfterMs > 0 || res.Field == "blocked"
 	}
 	return false
 }

@@ -86,8 +86,10 @@ type Watch struct {
 	confirmed bool // a node opened it at least once
 
 	// of whoever reads the stream: the goroutine of the watch, or while it is among others, theirs
-	next     uint64    // the lowest revision still wanted; 0: not known yet
-	whole    bool      // the snapshot, if any, was delivered
+	next     uint64 // the lowest revision still wanted; 0: not known yet
+	whole    bool   // the snapshot, if any, was delivered
+	spooling bool   // the consumer was too slow for the node, so the snapshot is taken whole first
+	spool    []*boardpb.Entry
 	alone    *endpoint // that has no room for it among others
 	at       string    // where it is connected, as OnState was told
 	firstOne sync.Once
@@ -107,16 +109,13 @@ func (b *Board) Watch(ctx context.Context, opts WatchOptions) (*Watch, error) {
 		w.cancel()
 		return nil, ErrClosed
 	}
-	wait := time.NewTimer(b.c.cfg.Timeout)
-	defer wait.Stop()
+	opening, cancel := b.c.withCallLimits(ctx)
+	defer cancel()
 	select {
 	case <-w.opened:
-	case <-ctx.Done():
+	case <-opening.Done():
 		w.Close()
-		return nil, b.c.routes.unheard(boardpb.Proposed_PROPOSED_NO, ctx.Err(), "no node opened the watch")
-	case <-wait.C:
-		w.Close()
-		return nil, b.c.routes.unheard(boardpb.Proposed_PROPOSED_NO, context.DeadlineExceeded, "no node opened the watch")
+		return nil, b.c.routes.unheard(boardpb.Proposed_PROPOSED_NO, contextError(opening), "no node opened the watch")
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -190,6 +189,7 @@ func (w *Watch) run() {
 			}
 			ep.exit()
 		}
+		w.spooling, w.spool = w.spooling || errors.Is(err, ErrSlowReader), nil
 		if err == errBehind {
 			continue
 		}
@@ -344,8 +344,15 @@ func (w *Watch) deliver(resp *wirepb.WatchResponse, wait bool) error {
 	case *wirepb.WatchResponse_Opened:
 		return w.began(m.Opened, wait)
 	case *wirepb.WatchResponse_Entry:
-		return w.put(told{one: &Message{Kind: MessageEntry, Rev: m.Entry.Rev, Entry: m.Entry}}, wait)
+		if w.spooling {
+			w.spool = append(w.spool, m.Entry)
+			return nil
+		}
+		return w.putEntry(m.Entry, wait)
 	case *wirepb.WatchResponse_SnapshotEnd:
+		if err := w.unspool(m.SnapshotEnd.Rev); err != nil {
+			return err
+		}
 		w.whole, w.next = true, m.SnapshotEnd.Rev+1
 		w.b.learned("", m.SnapshotEnd.Rev)
 		return w.put(told{one: &Message{Kind: MessageSnapshotEnd, Rev: m.SnapshotEnd.Rev}}, wait)
@@ -364,6 +371,23 @@ func (w *Watch) deliver(resp *wirepb.WatchResponse, wait bool) error {
 	return nil // a message of a newer server: additive, so without meaning for what we asked
 }
 
+func (w *Watch) putEntry(e *boardpb.Entry, wait bool) error {
+	return w.put(told{one: &Message{Kind: MessageEntry, Rev: e.Rev, Entry: e}}, wait)
+}
+
+// unspool delivers a snapshot that was taken into memory, at the consumer's pace.
+func (w *Watch) unspool(rev uint64) error {
+	if !w.spooling {
+		return nil
+	}
+	err := w.put(told{one: &Message{Kind: MessageSnapshotBegin, Rev: rev}}, true)
+	for i := 0; i < len(w.spool) && err == nil; i++ {
+		err = w.putEntry(w.spool[i], true)
+	}
+	w.spool = nil
+	return err
+}
+
 func (w *Watch) began(m *wirepb.WatchOpened, wait bool) error {
 	w.b.learned(m.Incarnation, 0)
 	if w.next == 0 && w.whole {
@@ -373,7 +397,7 @@ func (w *Watch) began(m *wirepb.WatchOpened, wait bool) error {
 	w.unmatched, w.confirmed = m.Unmatched, true
 	w.mu.Unlock()
 	w.firstOne.Do(func() { close(w.opened) })
-	if !w.whole {
+	if !w.whole && !w.spooling {
 		return w.put(told{one: &Message{Kind: MessageSnapshotBegin, Rev: m.Rev - 1}}, wait)
 	}
 	return nil
@@ -426,10 +450,14 @@ func (c *Client) connected(ctx context.Context, want place) (*endpoint, error) {
 				continue
 			}
 		}
+		ep, err := c.routes.firstReachable(ctx, ep, connectTimeout)
+		if err != nil {
+			continue
+		}
 		if ep.enter() != nil {
 			continue // another was picked meanwhile
 		}
-		err := ep.connect(ctx)
+		err = ep.connect(ctx)
 		if err == nil {
 			return ep, nil
 		}

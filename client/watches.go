@@ -47,6 +47,15 @@ func (t turn) take(ctx context.Context) error {
 	}
 }
 
+func (t turn) tryTake() bool {
+	select {
+	case t <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 func (t turn) give() { <-t }
 
 // errBehind ends the part of a watch among others: its consumer has no room.

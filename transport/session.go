@@ -36,8 +36,8 @@ const (
 // session is one multiplexed stream: any number of calls at once, answered as they are
 // done. Its main loop is the only one that sends. What is ready at the same time goes in one
 // message, if the client can take that. Commands for this node's log are asks; any other call has
-// a goroutine, which hands its answer over through a channel that has room for all of them, so
-// none ever waits for a slow client. A client that does not read its answers is not read from
+// a goroutine, which hands its answer over through a channel, and
+// holds no place at the node while it waits for a slow client. A client that does not read its answers is not read from
 // either.
 type session struct {
 	service *service
@@ -51,6 +51,7 @@ type session struct {
 	answers chan *wirepb.SessionResponse
 	running sync.WaitGroup
 	calls   map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
+	waiting map[uint64]bool               // the calls that wait on a board; they have a limit of their own
 	ready   []*wirepb.SessionResponse     // to be sent
 }
 
@@ -74,6 +75,7 @@ func (s *service) serveSession(stream grpc.BidiStreamingServer[wirepb.SessionReq
 		service: s, actor: actor, stream: stream, asks: newAsks(),
 		answers: make(chan *wirepb.SessionResponse, s.limits.InFlightPerSession),
 		calls:   map[uint64]context.CancelFunc{},
+		waiting: map[uint64]bool{},
 	}
 	defer c.running.Wait()
 	defer cancel()
@@ -128,6 +130,8 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			}
 			goodbye = "the stream is old; open another, so that load spreads"
 			age.Reset(finishCalls)
+		case <-ctx.Done(): // after a half-close nothing else tells that the client is gone
+			return ctx.Err()
 		case <-over:
 			return nil
 		}
@@ -150,6 +154,7 @@ func (c *session) inFlight() int { return len(c.calls) + len(c.asks.out) }
 func (c *session) finish(answer *wirepb.SessionResponse) {
 	c.calls[answer.Id]()
 	delete(c.calls, answer.Id)
+	delete(c.waiting, answer.Id)
 	c.ready = append(c.ready, answer)
 }
 
@@ -250,10 +255,25 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	}
 	call, cancel := context.WithTimeout(ctx, timeout)
 	c.calls[request.Id] = cancel
-	c.running.Go(func() { c.answers <- c.answer(call, request) })
+	if waitOf(request.GetApply().GetCommand()) > 0 {
+		c.waiting[request.Id] = true
+	}
+	c.running.Go(func() { c.handOver(ctx, c.answer(call, request)) })
+}
+
+// handOver passes an answer to the main loop, unless the session has ended.
+func (c *session) handOver(ctx context.Context, answer *wirepb.SessionResponse) {
+	select {
+	case c.answers <- answer:
+	case <-ctx.Done():
+	}
 }
 
 func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.Result {
+	running, limit := c.inFlight()-len(c.waiting), c.service.limits.InFlightPerSession
+	if waitOf(request.GetApply().GetCommand()) > 0 {
+		running, limit = len(c.waiting), maxHeld
+	}
 	switch {
 	case request.Id == 0:
 		return badField("id", "a call on a session needs an id above 0", "number the calls from 1")
@@ -263,10 +283,10 @@ func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.
 		return badField("timeout_ms", fmt.Sprintf("timeout_ms is %d", request.TimeoutMs), "give the time left, or 0 for the default")
 	case leaving:
 		return notDone("this session is ending", "open a session at another node and repeat it there")
-	case c.inFlight() >= c.service.limits.InFlightPerSession:
+	case running >= limit:
 		r := refuse(boardpb.Code_CODE_LIMIT_REQUESTS,
-			fmt.Sprintf("%d calls of this session are running; that is its limit", c.inFlight()), "wait for answers")
-		r.Got, r.Limit = uint64(c.inFlight())+1, uint64(c.service.limits.InFlightPerSession)
+			fmt.Sprintf("%d calls of this session are running; that is its limit", running), "wait for answers")
+		r.Got, r.Limit = uint64(running)+1, uint64(limit)
 		r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, retryAfterMs
 		return r
 	}

@@ -185,7 +185,7 @@ func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *w
 			s.metrics.Wrote(metrics.Session, a.command, applied.Result, time.Since(a.began))
 			answer = answerApplied(a.id, applied)
 		}()
-		c.answers <- answer
+		c.handOver(ctx, answer)
 	})
 }
 

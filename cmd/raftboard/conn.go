@@ -66,12 +66,20 @@ func (a *app) connect(ctx context.Context) (*conn, error) {
 			a.warn("%s to %s", s.Kind, s.Endpoint)
 		}
 	}
+	if a.g.loop != "" {
+		cfg.OnEnded = a.warnEnded
+	}
 	c, err := client.Dial(cfg)
 	if err != nil {
 		return nil, err
 	}
 	a.conn = &conn{c}
 	return a.conn, nil
+}
+
+// warnEnded reports a lease of --loop that ended, whichever answer brought the news.
+func (a *app) warnEnded(e client.Ended) {
+	a.warn("warning: your lease of %s (generation %d) ended: %s", e.Key, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
 }
 
 // me is who the nodes take this command for.
@@ -199,7 +207,12 @@ func hinted(err error, hint string) error {
 // reading gives the options of a read.
 func (a *app) reading() client.ReadOptions {
 	mode, _ := a.g.readMode() // checked by prepare
-	return client.ReadOptions{Consistency: mode, AtLeast: a.g.atLeast, Execution: a.execution}
+	opts := client.ReadOptions{Consistency: mode, AtLeast: a.g.atLeast, Execution: a.execution}
+	// An ending is told once, so a quiet read leaves it to a command that shows it.
+	if a.g.loop != "" && a.conn != nil && !a.g.quiet {
+		opts.Loop = a.conn.Board(a.g.board).AttachLoop(a.g.loop)
+	}
+	return opts
 }
 
 // readingAt is a read of what was there right after a rev; 0 is now.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +33,9 @@ func (a *app) waitCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			l, key := b.AttachLoop(a.g.loop), rand.Text()
+			l := b.AttachLoop(a.g.loop)
+			key, release := a.conn.ReserveKey()
+			defer release()
 			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after}
 			r, err := settled(l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
 			if ctx.Err() != nil {

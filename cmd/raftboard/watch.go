@@ -118,7 +118,7 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 	for _, pattern := range w.Unmatched() {
 		a.warn("warning: no namespace of the board can match %s", pattern)
 	}
-	for {
+	for begun := false; ; {
 		m, err := w.Next(ctx)
 		if err != nil {
 			return refused(err)
@@ -126,6 +126,11 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 		switch m.Kind {
 		case client.MessageEvent, client.MessageEntry:
 			err = show(m.Event, m.Entry, m.ValueGone)
+		case client.MessageSnapshotBegin:
+			if begun {
+				a.warn("-- the snapshot broke off and starts again --")
+			}
+			begun = true
 		case client.MessageSnapshotEnd:
 			a.warn("-- snapshot of rev %d ends here --", m.Rev)
 		}

@@ -1,0 +1,141 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/connectivity"
+)
+
+// headStart is how long the chosen endpoint connects alone before the others are tried beside it.
+const headStart = 250 * time.Millisecond
+
+var errOvertaken = errors.New("did not answer while another endpoint did")
+
+// firstReachable waits at most limit for ep to connect or fail, and returns it. If ep stays silent,
+// all endpoints connect at once, so that silent ones cannot use up the time of a call one by one.
+// It then returns the first that stands, or ep and errConnect if none does.
+func (r *router) firstReachable(ctx context.Context, ep *endpoint, limit time.Duration) (*endpoint, error) {
+	if ep.connected() {
+		return ep, nil
+	}
+	for until := time.Now().Add(min(limit, connectTimeout)); time.Now().Before(until); {
+		step, cancel := context.WithTimeout(ctx, min(headStart, time.Until(until)))
+		err := ep.connect(step)
+		cancel()
+		if !errors.Is(err, errConnect) {
+			return ep, nil
+		}
+		if ctx.Err() != nil {
+			return ep, errConnect // the caller left, which says nothing about the node
+		}
+		others := r.healthyBesides(ep)
+		if i := slices.IndexFunc(others, (*endpoint).connected); i >= 0 {
+			r.failed(ep, failedSilent, errOvertaken, nil)
+			for _, other := range others[:i] {
+				r.passOver(other)
+			}
+			return others[i], nil
+		}
+		for _, other := range others {
+			other.conn.Connect()
+		}
+	}
+	r.failed(ep, failedSilent, errConnect, nil)
+	return ep, errConnect
+}
+
+// passOver notes why an endpoint that was asked to connect is not used.
+func (r *router) passOver(ep *endpoint) {
+	switch ep.conn.GetState() {
+	case connectivity.Connecting:
+		r.failed(ep, failedSilent, errOvertaken, nil)
+	case connectivity.TransientFailure:
+		r.failed(ep, failedSoon, ep.dialError(), nil)
+	}
+}
+
+// dialError tells why the last attempt to connect failed.
+func (e *endpoint) dialError() error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.dialed == nil {
+		return errors.New("the connection failed")
+	}
+	return e.dialed
+}
+
+func (r *router) healthyBesides(ep *endpoint) []*endpoint {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now()
+	return slices.DeleteFunc(slices.Clone(r.all), func(e *endpoint) bool { return e == ep || now.Before(e.health.until) })
+}
+
+func (r *router) anyConnected() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.all, (*endpoint).connected)
+}
+
+// withCallTimeout applies Config.Timeout to a context that has no deadline.
+func (c *Client) withCallTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, own := ctx.Deadline(); own {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, c.cfg.Timeout)
+}
+
+// withCallLimits gives an operation outside a session the time that a call has: the deadline of
+// ctx, or else Config.Timeout, but only Config.NoLeader if no node can be reached.
+func (c *Client) withCallLimits(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, own := ctx.Deadline(); own {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
+	ctx, giveUp := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(c.cfg.NoLeader, func() {
+		if !c.routes.anyConnected() {
+			giveUp(context.DeadlineExceeded)
+		}
+	})
+	return ctx, func() { timer.Stop(); cancel() }
+}
+
+// contextError is ctx.Err, except that giving up in withCallLimits counts as a timeout.
+func contextError(ctx context.Context) error {
+	err := ctx.Err()
+	if err != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+		return context.DeadlineExceeded
+	}
+	return err
+}
+
+// What Config.OnState last heard about an endpoint.
+const (
+	reportedUp int32 = iota
+	reportedDown
+	reportedSilent // its connection stands, so its next answer is the news that it is back
+)
+
+// reportFailure tells Config.OnState of a dead endpoint, once until it works again.
+func (e *endpoint) reportFailure(kind failureKind, cause error) {
+	next := reportedDown
+	if e.connected() {
+		if kind != failedSilent {
+			return
+		}
+		next = reportedSilent
+	}
+	if e.reported.CompareAndSwap(reportedUp, next) {
+		e.c.state(StateReconnecting, e.addr, cause)
+	}
+}
+
+func (e *endpoint) reportAnswer() {
+	if e.reported.CompareAndSwap(reportedSilent, reportedUp) {
+		e.c.state(StateConnected, e.addr, nil)
+	}
+}

@@ -1,0 +1,138 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	counterDigits   = 12  // hex digits at the end of a lane's key
+	lanesPerCommand = 256 // the nodes refuse to forget more at once
+	forgetTimeout   = 2 * time.Second
+)
+
+// A lane is a series of idempotency keys that one call at a time uses. From feature level 2 on, a
+// board remembers only the newest key of a lane and refuses the earlier ones. A client therefore
+// needs as many keys as it has calls at once, however many writes it makes.
+type lane struct {
+	name    string
+	counter uint64
+	// unanswered is set for good once a request got no answer. That request may still arrive, and
+	// only the lane's record on the board keeps it from running.
+	unanswered bool
+	crowded    map[string]bool // the boards that asked for the lane to be forgotten
+}
+
+// lanes hands out the idempotency keys of one Client.
+type lanes struct {
+	writing turn // has a place for each write that may hold a lane
+
+	mu     sync.Mutex
+	free   []*lane
+	byName map[string]*lane
+}
+
+func newLanes() *lanes {
+	return &lanes{writing: make(turn, maxPending), byName: map[string]*lane{}}
+}
+
+// ReserveKey makes an idempotency key for a caller that has to know the key of its command, for
+// example to cancel a wait. Pass it to WithIdempotencyKey, use it with this Client only, and call
+// release once you will not ask for the answer again. Unlike a key of your own, it then stops
+// counting towards the board's limit on keys.
+func (c *Client) ReserveKey() (key string, release func()) {
+	ls := c.lanes
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	var l *lane
+	if n := len(ls.free); n > 0 {
+		l, ls.free = ls.free[n-1], ls.free[:n-1]
+	} else {
+		l = &lane{name: "lane:" + randomHex(12) + ":", crowded: map[string]bool{}}
+		ls.byName[l.name] = l
+	}
+	l.counter++
+	return fmt.Sprintf("%s%0*x", l.name, counterDigits, l.counter), sync.OnceFunc(func() {
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		ls.free = append(ls.free, l)
+	})
+}
+
+// keyFor returns the key that the caller chose, or reserves one.
+func (c *Client) keyFor(ctx context.Context) (key string, release func()) {
+	if key := stringFrom(ctx, identityKey); key != "" {
+		return key, func() {}
+	}
+	return c.ReserveKey()
+}
+
+// assignKey gives a write its key. It waits while as many writes are under way as a session
+// carries, so that a burst of callers does not leave a lane for each of them on the board.
+func (c *Client) assignKey(ctx context.Context, cmd *boardpb.Command) (release func(), err error) {
+	writing := c.lanes.writing
+	if !writing.tryTake() {
+		ctx, cancel := c.withCallTimeout(ctx)
+		defer cancel()
+		if err := writing.take(ctx); err != nil {
+			return nil, unanswered(boardpb.Proposed_PROPOSED_NO, err, "%d writes of this client wait for answers", cap(writing))
+		}
+	}
+	key, releaseKey := c.keyFor(ctx)
+	cmd.IdempotencyKey = key
+	return func() { releaseKey(); writing.give() }, nil
+}
+
+// record notes what one try of a command means for its lane, if it has one.
+func (ls *lanes) record(cmd *boardpb.Command, res *boardpb.Result, lost bool) {
+	lost = lost || res.GetProposed() == boardpb.Proposed_PROPOSED_UNKNOWN
+	key := cmd.GetIdempotencyKey()
+	if len(key) < counterDigits || !lost && !res.GetForgetLane() {
+		return
+	}
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	switch l := ls.byName[key[:len(key)-counterDigits]]; {
+	case l == nil:
+	case lost:
+		l.unanswered = true
+	default:
+		l.crowded[cmd.Board] = true
+	}
+}
+
+// retire takes the free lanes out of use, and lists by board those that should be forgotten.
+func (ls *lanes) retire() map[string][]string {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	byBoard := map[string][]string{}
+	for _, l := range ls.free {
+		if l.unanswered {
+			continue
+		}
+		for board := range l.crowded {
+			byBoard[board] = append(byBoard[board], l.name)
+		}
+	}
+	ls.free = nil
+	return byBoard
+}
+
+// forgetLanes frees this client's keys on the boards that asked for it.
+func (c *Client) forgetLanes() {
+	ctx, cancel := context.WithTimeout(c.ctx, forgetTimeout)
+	defer cancel()
+	for board, names := range c.lanes.retire() {
+		for part := range slices.Chunk(names, lanesPerCommand) {
+			op := &boardpb.ForgetLanes{Board: board, Lanes: part}
+			if _, err := c.do(ctx, &boardpb.Command{Op: &boardpb.Command_ForgetLanes{ForgetLanes: op}}); err != nil {
+				return // the keys lapse within the hour
+			}
+		}
+	}
+}

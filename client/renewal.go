@@ -1,0 +1,132 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// lateAnswers keeps the tries of a call open after the call has moved on.
+type lateAnswers struct {
+	within time.Duration // how long each try stays open
+	accept func(answer)
+	open   sync.Map // the endpoints at which a try is open
+}
+
+var errAnsweredLate = errors.New("an earlier try was answered")
+
+// renew sends a keepalive or a heartbeat, and passes every answer to accept. Tries are short, so
+// that a dead node costs little of a lease. But a slow node does renew, so an answer that comes
+// within useful still counts, from the time its try was sent, even after renew has returned.
+//
+// The command has no identity. It can run twice without harm, and it must not wait for room in the
+// window of its loop.
+func (b *Board) renew(ctx context.Context, cmd *boardpb.Command, useful time.Duration, accept func(answer) error) error {
+	b.address(ctx, cmd)
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	take := func(ans answer) error {
+		b.observe(cmd, ans.result)
+		return accept(ans)
+	}
+	late := &lateAnswers{within: useful, accept: func(ans answer) {
+		if take(ans) == nil {
+			stop(errAnsweredLate)
+		}
+	}}
+	ans, err := b.c.call(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: true, late: late})
+	switch {
+	case err == nil:
+		return take(ans)
+	case errors.Is(context.Cause(ctx), errAnsweredLate):
+		return nil
+	}
+	return err
+}
+
+// tryAndListen is try for a request that accepts late answers.
+func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req request) (answer, verdict, error) {
+	type outcome struct {
+		ans answer
+		v   verdict
+		err error
+	}
+	inTime, movedOn := make(chan outcome), make(chan struct{})
+	defer close(movedOn)
+	listen := func() {
+		// The context ends before the try does, so that the node is not blamed a second time.
+		open := d + req.late.within
+		ctx, cancel := context.WithTimeout(e.c.ctx, open)
+		defer cancel()
+		ans, v, err := e.try(ctx, open+shortestTry, req)
+		req.late.open.Delete(e)
+		select {
+		case inTime <- outcome{ans, v, err}:
+		case <-movedOn:
+			if v == answered {
+				req.late.accept(ans)
+			}
+		}
+	}
+	// A second copy would only queue behind the first, and make a slow link slower.
+	if _, open := req.late.open.LoadOrStore(e, true); !open && !e.c.start(listen) {
+		return answer{}, notDone, ErrClosed
+	}
+	select {
+	case o := <-inTime:
+		return o.ans, o.v, o.err
+	case <-ctx.Done():
+		return answer{}, unknown, ctx.Err()
+	case <-time.After(d):
+		e.c.routes.failed(e, failedSilent, errSilent, nil)
+		return answer{}, unknown, errTryOver
+	}
+}
+
+// renewAll sends one keepalive and, beside it, a heartbeat for each lease that it does not cover. It
+// tells whether all of them were accepted.
+func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Duration) bool {
+	results, heartbeats := make(chan error), 0
+	for _, r := range part {
+		for _, lease := range r.loop.Leases() {
+			if lease.needsHeartbeat(r.floor) {
+				heartbeats++
+				go func() { results <- lease.renewAlone(ctx) }()
+			}
+		}
+	}
+	err := b.renew(ctx, keepaliveOf(part), useful, func(ans answer) error { return keptAlive(part, ans) })
+	for _, r := range part {
+		r.loop.notRenewed(err)
+	}
+	ok := err == nil
+	for range heartbeats {
+		if errors.Is(<-results, ErrUnavailable) {
+			ok = false
+		}
+	}
+	return ok
+}
+
+// needsHeartbeat tells whether a lease must be renewed by itself now: it is in doubt, or it was
+// granted above the floor or claimed again after being let go, and half an interval has passed.
+func (l *Lease) needsHeartbeat(floor uint64) bool {
+	return l.inDoubt.Load() || !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.duration*5/6
+}
+
+func (l *Lease) renewAlone(ctx context.Context) error {
+	op := &boardpb.Heartbeat{Key: l.id.key, Generation: l.id.generation}
+	cmd := &boardpb.Command{Loop: l.loop.id, Op: &boardpb.Command_Heartbeat{Heartbeat: op}}
+	return l.loop.b.renew(ctx, cmd, l.duration, func(ans answer) error {
+		l.loop.check(ans.result)
+		_, err := l.written(ans)
+		if err == nil {
+			l.inDoubt.Store(false)
+		}
+		return err
+	})
+}

@@ -1,0 +1,122 @@
+package client
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// maxWaitsPerPattern is how many claims of one handle wait on the board for the same pattern.
+	// It leaves half of the board's places to others.
+	maxWaitsPerPattern = 512
+	pollEvery          = time.Second
+	// pollSpacing slows polling down when many lines poll, to about 500 commands a second.
+	pollSpacing = 2 * time.Millisecond
+)
+
+// waitLine is the claims of one Board that wait for the same thing. Those that find no place on the
+// board queue here, and only the first of them polls, so idle workers cost the cluster little.
+type waitLine struct {
+	onBoard turn // has maxWaitsPerPattern places
+	polling turn
+	members int // guarded by waitLines.mu
+}
+
+type waitLines struct {
+	mu       sync.Mutex
+	byTarget map[string]*waitLine
+}
+
+func (ws *waitLines) join(cmd *boardpb.Command) (line *waitLine, leave func()) {
+	target := cmd.GetClaimNext().GetPattern() + " " + cmd.GetClaim().GetKey() + strings.Join(cmd.GetClaim().GetKeys(), " ")
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if line = ws.byTarget[target]; line == nil {
+		line = &waitLine{onBoard: make(turn, maxWaitsPerPattern), polling: newTurn()}
+		ws.byTarget[target] = line
+	}
+	line.members++
+	return line, func() {
+		ws.mu.Lock()
+		defer ws.mu.Unlock()
+		if line.members--; line.members == 0 {
+			delete(ws.byTarget, target)
+		}
+	}
+}
+
+func (ws *waitLines) pollInterval() time.Duration {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	return max(pollEvery, time.Duration(len(ws.byTarget))*pollSpacing)
+}
+
+// search sends a claim, and returns its answer and the command that got it. Below feature level 2 a
+// node looks at only a part of a long queue and says where to go on, and search goes on there.
+func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, *boardpb.Command, error) {
+	for {
+		ans, err := l.submit(ctx, work, cmd)
+		next := cmd.GetClaimNext()
+		if err != nil || next == nil || ans.result.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || ans.result.Next <= next.After {
+			return ans, cmd, err
+		}
+		cmd = waiting(cmd, waitOf(cmd))
+		cmd.GetClaimNext().After = ans.result.Next
+	}
+}
+
+// claimWithin claims, and waits if that can help: on the board if there is room, else by polling.
+func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
+	ans, last, err := l.search(ctx, work, cmd)
+	if err != nil || wait == 0 || !passes(ans.result) {
+		return ans, err
+	}
+	until := time.Now().Add(wait)
+	line, leave := l.b.lines.join(cmd)
+	defer leave()
+	limited := cmd.GetClaimNext() != nil // claims of a key keep their order of arrival as far as possible
+	if !limited || line.onBoard.tryTake() {
+		ans, _, err = l.search(ctx, work, waiting(last, wait))
+		if limited {
+			line.onBoard.give()
+		}
+		if err != nil || !noRoomToWait(ans.result) {
+			return ans, err
+		}
+	}
+	return l.poll(ctx, work, cmd, line, until)
+}
+
+func noRoomToWait(res *boardpb.Result) bool {
+	return res.Code == boardpb.Code_CODE_LIMIT_WAITS && res.Field == "board" || res.Code == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS
+}
+
+// poll repeats a claim until it is decided or the time is up. It always asks once more at the end,
+// so that the outcome timeout describes the board as it is then.
+func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitLine, until time.Time) (answer, error) {
+	wait, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	if !l.manual { // only its own polls keep a manual loop alive, so it does not queue
+		select {
+		case line.polling <- struct{}{}:
+			defer line.polling.give()
+		case <-wait.Done():
+		case <-l.ended:
+		}
+	}
+	for {
+		ans, _, err := l.search(ctx, work, waiting(cmd, 0))
+		if err != nil || !passes(ans.result) {
+			return ans, err
+		}
+		if !time.Now().Before(until) {
+			ans.result.Outcome = boardpb.Outcome_OUTCOME_TIMEOUT
+			return ans, nil
+		}
+		_ = l.c.rest(wait, l.b.lines.pollInterval()) // the next claim reports a context or client that ended
+	}
+}

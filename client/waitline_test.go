@@ -1,0 +1,156 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+// writeAtOnce fails unless a write passes within a moment of virtual time.
+func writeAtOnce(t *testing.T, b *client.Board) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	res, err := b.Do(ctx, anAppend())
+	ok(t, "a write beside the waits", res, err)
+}
+
+func TestIdleWorkersBlockNeitherWritesNorRenewals(t *testing.T) {
+	for _, size := range []struct{ workers, patterns int }{{1100, 1100}, {3000, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+			c := dial(t, cluster, "w1", cluster.Addrs()...)
+			b, l := c.Board("default"), openLoop(t, c, client.LoopOptions{})
+			lease := claim(t, t.Context(), l, "claims/held", 3*time.Second)
+			ctx, stop := context.WithCancel(t.Context())
+			var workers sync.WaitGroup
+			defer workers.Wait()
+			defer stop()
+			var busy, failures atomic.Int64
+			for i := range size.workers {
+				opts := client.WorkOptions{Pattern: fmt.Sprintf("claims/p%d-*", i%size.patterns), OnError: func(error) { failures.Add(1) }}
+				workers.Go(func() {
+					err := b.Work(ctx, opts, func(context.Context, *client.Lease) (client.Done, error) {
+						busy.Add(1)
+						<-ctx.Done()
+						return client.Done{}, nil
+					})
+					if err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			for range 4 {
+				time.Sleep(3 * time.Second)
+				writeAtOnce(t, b)
+			}
+			concurrently(t, 100, size.workers, func(i int) error {
+				_, err := l.Post(ctx, fmt.Sprintf("claims/p%d-%d", i%size.patterns, i), []byte("1"))
+				return err
+			})
+			time.Sleep(20 * time.Second)
+			if isLost(lease) || int(busy.Load()) != size.workers || failures.Load() > 0 {
+				t.Errorf("%+v: lease lost %v, %d workers have an item, %d errors", size, isLost(lease), busy.Load(), failures.Load())
+			}
+		})
+	}
+}
+
+func TestReadersWaitingForAPhaseDoNotBlockWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		ctx, b := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...).Board("default")
+		lead := dial(t, cluster, "lead", cluster.Addrs()...).Board("default")
+		res, err := lead.DefinePhases(ctx, &boardpb.PhaseSpec{Id: "research"})
+		ok(t, "define", res, err)
+		var completed atomic.Int64
+		var readers sync.WaitGroup
+		for range 1100 {
+			readers.Go(func() {
+				got, _, _ := b.Phase(ctx, "research", time.Minute, client.ReadOptions{})
+				if got.GetPhase().GetStatus() == boardpb.PhaseStatus_PHASE_STATUS_COMPLETED {
+					completed.Add(1)
+				}
+			})
+		}
+		time.Sleep(500 * time.Millisecond)
+		writeAtOnce(t, b)
+		time.Sleep(2 * time.Second)
+		write := phaseWrite(`{}`, 0)
+		write.Complete = true
+		res, err = lead.WritePhase(ctx, write)
+		ok(t, "complete", res, err)
+		if readers.Wait(); completed.Load() != 1100 {
+			t.Errorf("%d readers saw the phase completed", completed.Load())
+		}
+	})
+}
+
+func atLevel1(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }
+
+func TestClaimNextSearchesALongQueueAtLevel1(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: atLevel1})
+		ctx, l := t.Context(), openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
+		concurrently(t, 100, 3*state.ClaimScan, func(i int) error {
+			_, err := l.Post(ctx, fmt.Sprint("claims/cpu-", i), []byte("1"))
+			return err
+		})
+		next := func(ctx context.Context, opts client.ClaimOptions) (*client.Lease, *boardpb.Result, error) {
+			return l.ClaimNext(ctx, "claims/gpu-*", opts)
+		}
+		if lease, res, err := next(ctx, client.ClaimOptions{}); lease != nil || err != nil || res.Next != 0 {
+			t.Errorf("without such an item: %v, %v", res, err)
+		}
+		waiter := waitFor(ctx, next, time.Minute)
+		time.Sleep(time.Second)
+		for _, key := range []string{"claims/gpu-1", "claims/gpu-2"} {
+			res, err := l.Post(ctx, key, []byte("1"))
+			ok(t, "post", res, err)
+		}
+		if got := <-waiter; got.res.GetKey() != "claims/gpu-1" {
+			t.Errorf("the claim that waited: %v, %v", got.res, got.err)
+		}
+		if _, res, err := next(ctx, client.ClaimOptions{}); res.GetKey() != "claims/gpu-2" {
+			t.Errorf("behind the other items: %v, %v", res, err)
+		}
+	})
+}
+
+func TestClaimsWaitForBlockedItemsAlsoWhenTheBoardHasNoRoomForWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		ctx, c := t.Context(), dial(t, cluster, "w1", cluster.Addrs()...)
+		l := openLoop(t, c, client.LoopOptions{})
+		res, err := l.Enqueue(ctx, &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/a", Value: []byte("1")},
+			{Key: "claims/b", Value: []byte("1"), Needs: []string{"claims/a"}}}})
+		ok(t, "enqueue", res, err)
+		first := claim(t, ctx, l, "claims/a", time.Minute)
+		for range state.MaxBoardWaits / state.MaxWaits {
+			other := openLoop(t, c, client.LoopOptions{})
+			for range state.MaxWaits {
+				waitFor(ctx, keyed(other, "claims/a"), time.Minute)
+			}
+		}
+		time.Sleep(time.Second)
+		if got := <-waitFor(ctx, keyed(l, "claims/b"), 2*time.Second); got.res.GetOutcome() != boardpb.Outcome_OUTCOME_TIMEOUT {
+			t.Errorf("while it is blocked: %v, %v", got.res, got.err)
+		}
+		waiter := waitFor(ctx, keyed(l, "claims/b"), time.Minute)
+		time.Sleep(time.Second)
+		res, err = first.Complete(ctx, nil, "")
+		ok(t, "complete", res, err)
+		got := <-waiter
+		ok(t, "the claim that waited", got.res, got.err)
+	})
+}
