@@ -1,0 +1,246 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// queueRig is a machine at feature level 2 that takes the lines of scripts, from w1 with every role.
+type queueRig struct {
+	*rig
+	loop string
+	twin *FSM // if set, it gets every entry too and must come to the same digest
+}
+
+func newQueueRig(t testing.TB) *queueRig {
+	r := &queueRig{rig: newRig(t)}
+	r.do(levelOf(state.Level2))
+	r.loop = r.open("w1", "n")
+	return r
+}
+
+func (r *queueRig) board() *state.Board { return r.fsm.View().Board("default") }
+
+func (r *queueRig) apply(c *boardpb.Command) *boardpb.Result {
+	r.t.Helper()
+	entry := r.entry(c)
+	got := r.fsm.Apply(entry).(*Applied).Results[0]
+	if got.Code == boardpb.Code_CODE_INTERNAL {
+		r.t.Fatalf("%v: %v", c, got)
+	}
+	if r.twin != nil {
+		if r.twin.Apply(entry); r.twin.View().Digest() != r.fsm.View().Digest() {
+			r.t.Fatalf("a machine restored from a snapshot differs after %v", c)
+		}
+	}
+	return got
+}
+
+func (r *queueRig) run(format string, args ...any) *boardpb.Result {
+	r.t.Helper()
+	toks, err := tokens(fmt.Sprintf(format, args...))
+	c, line := &boardpb.Command{Actor: everyRole()}, newCall(toks)
+	c.Actor.Principal, c.IdempotencyKey = "w1", line.opt("key")
+	if new(script).operation(c, line); err != nil || line.done() != nil {
+		r.t.Fatal(toks, err, line.done())
+	}
+	if !isCluster(c) {
+		c.Board, c.Loop = "default", r.loop
+	}
+	return r.apply(c)
+}
+
+func (r *queueRig) must(format string, args ...any) *boardpb.Result {
+	r.t.Helper()
+	got := r.run(format, args...)
+	if got.Outcome != boardpb.Outcome_OUTCOME_OK {
+		r.t.Fatalf("%s: %v", fmt.Sprintf(format, args...), got)
+	}
+	return got
+}
+
+// postMany posts n items like one, whose key is a format for their numbers.
+func (r *queueRig) postMany(n int, like *boardpb.Item) (keys []string) {
+	r.t.Helper()
+	var items []*boardpb.Item
+	for i := range n {
+		keys = append(keys, fmt.Sprintf(like.Key, i))
+		items = append(items, &boardpb.Item{Key: keys[i], Value: []byte("1"), DelayMs: like.DelayMs, Needs: like.Needs})
+	}
+	for batch := range slices.Chunk(items, state.MaxEnqueue) {
+		if got := r.apply(on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: batch}}})); got.Tally == nil {
+			r.t.Fatal(got)
+		}
+	}
+	return keys
+}
+
+func (r *queueRig) finishNext(pattern string) (key string) {
+	r.t.Helper()
+	got := r.must("claim_next %s", pattern)
+	r.must("complete %s gen=%d result=1 to=results/w1/%s", got.Key, got.Generation, got.Key)
+	return got.Key
+}
+
+func TestAClaimFindsItsItemBehindAnyBacklog(t *testing.T) {
+	r := newQueueRig(t)
+	r.postMany(10_000, &boardpb.Item{Key: "claims/cpu-%d"})
+	for pattern, format := range map[string]string{"claims/gpu-*": "claims/gpu-%d", "claims/*-tpu": "claims/%d-tpu"} {
+		for _, want := range r.postMany(50, &boardpb.Item{Key: format}) {
+			if got := r.finishNext(pattern); got != want {
+				t.Fatalf("%s gave %s, want %s", pattern, got, want)
+			}
+		}
+		if got := r.run("claim_next %s", pattern); got.Next != 0 || got.Counts.GetDone() != 50 || got.Counts.GetReady() != 0 {
+			t.Errorf("%s is empty, and the answer is %v", pattern, got)
+		}
+	}
+}
+
+func TestClaimsStayRightWithMorePatternsThanTheBoardCaches(t *testing.T) {
+	r := newQueueRig(t)
+	for _, format := range []string{"claims/w%d-a", "claims/w%d-b"} {
+		for i, want := range r.postMany(4200, &boardpb.Item{Key: format}) {
+			got := r.must("claim_next claims/w%d-*", i)
+			if r.must("complete %s gen=1", got.Key); got.Key != want {
+				t.Fatalf("got %s, want %s", got.Key, want)
+			}
+		}
+	}
+}
+
+func TestAClaimFindsItsItemAmongMoreDueDelaysThanOneEntryEnds(t *testing.T) {
+	r := newQueueRig(t)
+	r.postMany(3*state.ClaimScan, &boardpb.Item{Key: "claims/cpu-%d", DelayMs: 1000})
+	r.postMany(2, &boardpb.Item{Key: "claims/gpu-%d", DelayMs: 1000})
+	r.run("claim_next claims/gpu-* wait=1m key=first")
+	r.now += 1000
+	if got := r.must("claim_next claims/gpu-*"); got.Key != "claims/gpu-1" {
+		t.Errorf("got %s, want the item after that of the waiting claim", got.Key)
+	}
+}
+
+func TestOneCompletionUnblocksAsManyDependentsAsAnItemMayHave(t *testing.T) {
+	n := state.MaxDependents
+	if RaceEnabled {
+		n = 1000
+	}
+	r := newQueueRig(t)
+	r.must("enqueue claims/setup 1")
+	r.postMany(n, &boardpb.Item{Key: "claims/job-%d", Needs: []string{"claims/setup"}})
+	if got := r.run("enqueue claims/more 1 needs=claims/setup"); (got.Code == boardpb.Code_CODE_TOO_LARGE) != (n == state.MaxDependents) {
+		t.Errorf("one more than %d dependents: %v", n, got)
+	}
+	r.run("claim_next claims/*99 wait=1m key=first")
+	r.finishNext("claims/*")
+	progress, _ := board.ProgressOf(r.board(), "claims/job-*")
+	if progress.Counts.Ready != uint64(n-1) || r.board().Lease("claims/job-99").Owner != "w1" {
+		t.Errorf("after the completion: %v, and the waiting claim's item is %v", progress.Counts, r.board().Lease("claims/job-99"))
+	}
+}
+
+func TestAClaimNamesAsManyResultsAsAnItemMayNeed(t *testing.T) {
+	r := newQueueRig(t)
+	keys := r.postMany(state.MaxNeeds+1, &boardpb.Item{Key: "claims/part-%d"})
+	if got := r.run("enqueue claims/sum 1 needs=%s", strings.Join(keys, ",")); got.Code != boardpb.Code_CODE_BAD_REQUEST {
+		t.Errorf("one need too many: %v", got)
+	}
+	r.must("enqueue claims/sum 1 priority=0 needs=%s", strings.Join(keys[1:], ","))
+	for range keys {
+		r.finishNext("claims/*")
+	}
+	if got := r.must("claim_next claims/*"); len(got.Needs) != state.MaxNeeds || got.Needs[0].ResultRef != "results/w1/claims/part-1@1" {
+		t.Errorf("%s came with %d needs", got.Key, len(got.Needs))
+	}
+}
+
+func TestAPurgeInStepsGivesAllTheRoomBack(t *testing.T) {
+	r := newQueueRig(t)
+	r.postMany(state.PurgeScan+10, &boardpb.Item{Key: "claims/a-%d"})
+	before := r.board().Head().LiveBytes
+	for range r.postMany(600, &boardpb.Item{Key: "claims/z-%d"}) {
+		r.finishNext("claims/z-*")
+	}
+	used := r.board().Head().LiveBytes - before
+	for _, mode := range []string{"dry", ""} {
+		var items, bytes uint64
+		steps := 0
+		for after := ""; steps == 0 || after != ""; steps++ {
+			got := r.must("purge claims/* done %s after=%s", mode, after)
+			after, items, bytes = got.Key, items+got.Tally.Purged, bytes+got.Tally.PurgedBytes
+		}
+		if items != 600 || bytes != used || steps < 6 {
+			t.Errorf("purge %s: %d items and %d bytes in %d steps, want 600 and %d", mode, items, bytes, steps, used)
+		}
+	}
+	if got := r.board().Head().LiveBytes; got != before {
+		t.Errorf("%d bytes are in use, want %d", got, before)
+	}
+}
+
+func TestKeepDoneLetsManyTimesTheCapPassThroughABoard(t *testing.T) {
+	r := newQueueRig(t)
+	for range r.postMany(200, &boardpb.Item{Key: "claims/old-%d"}) {
+		r.finishNext("claims/*")
+	}
+	r.must("board.set default max_board=32768 claims/* leased keep:10 ; results/*/** owned")
+	r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n2"}}}) // its grace must not hold the removal up
+	for r.fsm.View().Overdue() {
+		r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
+	}
+	for i := range 1000 {
+		r.must("set claims/job-%d 1", i)
+		r.finishNext("claims/*")
+	}
+	if done, _, _ := board.Results(r.board(), "claims/*", 0, ""); len(done) != 10 || done[0].Lease.Key != "claims/job-990" || r.board().Head().Keys != 20 {
+		t.Errorf("%d done items and %d keys are left, want the newest 10 with their results", len(done), r.board().Head().Keys)
+	}
+}
+
+func TestALoopHearsOfEveryLeaseThatItLost(t *testing.T) {
+	r := newQueueRig(t)
+	for i := range state.MaxLeases {
+		r.must("claim claims/k%d 1s", i)
+	}
+	r.now += 1000
+	if first, second := r.must("append facts/x 1"), r.must("append facts/x 2"); len(first.Ended) != state.MaxLeases || len(second.Ended) != 0 {
+		t.Errorf("the loop heard of %d leases, then of %d", len(first.Ended), len(second.Ended))
+	}
+}
+
+func TestEndedLoopsGiveWayFromLevel2On(t *testing.T) {
+	r := newRig(t)
+	open := func() *boardpb.Command {
+		return on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{}}})
+	}
+	var last string
+	for range state.MaxLoops / 1000 {
+		batch := make([]*boardpb.Command, 1000)
+		for i := range batch {
+			batch[i] = open()
+		}
+		last = r.fsm.Apply(r.entry(batch...)).(*Applied).Results[0].Loop
+	}
+	r.do(on("w1", last, 1, appendOf("facts/x", "1")))
+	r.do(on("w1", last, 2, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{}}}))
+	for i, step := range []struct {
+		command *boardpb.Command
+		want    boardpb.Code
+	}{
+		{open(), boardpb.Code_CODE_LIMIT_LOOPS},
+		{levelOf(state.Level2), boardpb.Code_CODE_UNSPECIFIED},
+		{open(), boardpb.Code_CODE_UNSPECIFIED},
+		{open(), boardpb.Code_CODE_LIMIT_LOOPS}, // all the others live
+		{on("w1", last, 1, appendOf("facts/x", "1")), boardpb.Code_CODE_NOT_FOUND},
+	} {
+		if got := r.do(step.command); got.Code != step.want {
+			t.Errorf("step %d: %v, want %v", i, got, step.want)
+		}
+	}
+}
