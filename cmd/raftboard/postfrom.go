@@ -95,7 +95,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 		return err
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: different,
-		Hint: "give those rows other keys, or delete or purge the old items and run the command again"}
+		Hint: "give those rows other keys, or purge the old items once they are done and run the command again"}
 }
 
 func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
