@@ -53,16 +53,25 @@ func outcomeName(o boardpb.Outcome) string {
 // enough. The first are those of other loops than the calling one: no answer has told them
 // for good before the loop itself has had one, so they come again.
 func cutEnded(r *boardpb.Result, size int) *boardpb.Result {
-	drop := 0
-	for drop < len(r.Ended) && size > maxAnswerBytes {
-		size -= proto.Size(r.Ended[drop]) // and its tag and length, which are left as room
+	// Expiries go first: a holder notices those by its own clock, and any other end only from here.
+	var expired, others []*boardpb.Ended
+	for _, e := range r.Ended {
+		if e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED {
+			expired = append(expired, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	ended, drop := append(expired, others...), 0
+	for drop < len(ended) && size > maxAnswerBytes {
+		size -= proto.Size(ended[drop]) // and its tag and length, which are left as room
 		drop++
 	}
 	if size > maxAnswerBytes {
 		return nil
 	}
 	out := proto.CloneOf(r)
-	out.Ended = out.Ended[drop:]
+	out.Ended = ended[drop:]
 	return out
 }
 

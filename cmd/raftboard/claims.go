@@ -100,7 +100,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	}
 	view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: empty,
 		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
-	rev := uint64(0)
+	rev, more := uint64(0), false
 	me := ""
 	if f.mine {
 		var err error
@@ -109,18 +109,18 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		}
 	}
 	for _, q := range f.queries(pattern, me) {
-		for q.After = ""; ; {
-			q.Limit = min(f.limit-uint32(len(view.Lines)), 1000)
-			if q.Limit == 0 {
-				a.warn("more leases: a larger --limit shows them")
-				break
-			}
+		for q.After = ""; !more; {
+			q.Limit = min(f.limit-uint32(len(view.Lines)), 999) + 1 // one beyond the limit shows whether there are more
 			answer, read, err := b.Leases(ctx, q, a.reading())
 			if err != nil {
 				return refused(err)
 			}
 			rev = max(rev, read.Rev)
 			for _, row := range answer.GetLeases() {
+				if more = len(view.Lines) == int(f.limit); more {
+					a.warn("more leases: a larger --limit shows them")
+					break
+				}
 				view.Lines = append(view.Lines, leaseObject(row))
 				view.Names = append(view.Names, row.GetLease().GetKey())
 				view.Table.Rows = append(view.Table.Rows, claimRow(row, read.TMs))
@@ -131,6 +131,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		}
 	}
 	view.Object = render.Obj("rev", rev, "claims", view.Lines)
+	view.Object.AddSet("has_more", more)
 	if f.watch && !a.out.Machine() && a.stdoutTerminal {
 		fmt.Fprint(a.stdout, "\x1b[H\x1b[2J") // a screen of its own each second
 	}

@@ -269,9 +269,11 @@ func (a *app) printResult(r *boardpb.Result, text string) error {
 	if name == "" {
 		name = r.GetLoop()
 	}
-	for _, e := range r.GetEnded() {
-		a.warn("warning: your lease of %s (generation %d) ended: %s", e.GetKey(), e.GetGeneration(),
-			exitcode.EnumWord(e.GetCause().String(), "ENDED_BY_"))
+	if a.g.loop == "" { // under a loop the connection has warned already
+		for _, e := range r.GetEnded() {
+			a.warn("warning: your lease of %s (generation %d) ended: %s", e.GetKey(), e.GetGeneration(),
+				exitcode.EnumWord(e.GetCause().String(), "ENDED_BY_"))
+		}
 	}
 	return a.out.Print(render.View{Object: resultObject(r), Names: []string{name}, Text: text})
 }
