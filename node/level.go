@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 )
@@ -40,7 +41,7 @@ func (n *Node) logIsUnused() bool {
 		}
 		// The state machine skips a batch that was stamped in another term.
 		var batch boardpb.Batch
-		if proto.Unmarshal(entry.Data, &batch) != nil || batch.GetStamp().GetTerm() == entry.Term {
+		if proto.Unmarshal(entry.Data, &batch) != nil || len(batch.Commands) > 0 && batch.GetStamp().GetTerm() == entry.Term {
 			return false
 		}
 	}
@@ -96,22 +97,25 @@ func (n *Node) lockLevel(ctx context.Context) (unlock func(), err error) {
 	}
 }
 
-// belowLevel refuses a command that needs a higher feature level, and names the nodes to upgrade.
-func belowLevel(cluster *boardpb.ClusterRecord, needed uint32) *boardpb.Result {
+// checkLevel is fsm.CheckLevel with a hint that names the nodes to upgrade.
+func checkLevel(cmd *boardpb.Command, cluster *boardpb.ClusterRecord) *boardpb.Result {
+	refusal := fsm.CheckLevel(cmd, cluster.GetLevel())
+	if refusal == nil {
+		return nil
+	}
 	var names []string
 	for _, rec := range cluster.GetNodes() {
-		if !rec.Removed && rec.MaxLevel < needed {
+		if !rec.Removed && rec.MaxLevel < fsm.RequiredLevel(cmd) {
 			names = append(names, rec.Name)
 		}
 	}
 	slices.Sort(names)
-	hint := "the level rises by itself once all nodes are up: check `raftboard status`, then try again"
+	refusal.Hint = "the level rises by itself once all nodes are up and allow it: check `raftboard status`, then try again"
 	if len(names) > 0 {
-		hint = fmt.Sprintf("restart %s with the new binary and without --max-feature-level; the level then rises by itself",
+		refusal.Hint = fmt.Sprintf("restart %s with the new binary and without --max-feature-level; the level then rises by itself",
 			strings.Join(names, ", "))
 	}
-	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(cluster.GetLevel()), Limit: uint64(needed), Hint: hint,
-		Message: fmt.Sprintf("this operation needs feature level %d, and the cluster is at level %d", needed, cluster.GetLevel())}
+	return refusal
 }
 
 // warnOfLateHold logs that the cluster is already above Config.MaxLevel, and tells whether it did.

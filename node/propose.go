@@ -51,10 +51,7 @@ func (n *Node) refuses(cmd *boardpb.Command) (*boardpb.Result, error) {
 	if err := n.roomToWrite(); err != nil {
 		return nil, err
 	}
-	if cluster, needed := n.fsm.View().Cluster(), fsm.RequiredLevel(cmd); needed > cluster.GetLevel() {
-		return belowLevel(cluster, needed), nil
-	}
-	return nil, nil
+	return checkLevel(cmd, n.fsm.View().Cluster()), nil
 }
 
 // Asker is who waits for what came of a command that was enqueued. Both methods are called on a
@@ -143,6 +140,7 @@ func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*b
 		return nil, &NotDone{Why: "the command cannot be encoded: " + err.Error(), Cause: err}
 	}
 	p := newProposal(ctx, data)
+	p.raisesLevel = cmd.GetLevel() != nil
 	if err := n.queue.push(p, ahead); err != nil {
 		return nil, err
 	}
@@ -175,7 +173,11 @@ func encodeCommand(cmd *boardpb.Command) ([]byte, error) {
 
 // encodeBatch writes one log entry: format, stamp, and the commands as they are.
 func encodeBatch(stamp *boardpb.Stamp, commands ...[]byte) ([]byte, error) {
-	head, err := proto.Marshal(&boardpb.Batch{Format: fsm.Format, Stamp: stamp})
+	return encodeBatchAs(fsm.Format, stamp, commands...)
+}
+
+func encodeBatchAs(format uint32, stamp *boardpb.Stamp, commands ...[]byte) ([]byte, error) {
+	head, err := proto.Marshal(&boardpb.Batch{Format: format, Stamp: stamp})
 	if err != nil {
 		return nil, err
 	}
@@ -292,14 +294,17 @@ func (p *proposer) turn() bool {
 func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 	n := p.n
 	commands := make([][]byte, len(batch))
-	offer := maxEnqueue
+	offer, format := maxEnqueue, uint32(fsm.Format)
 	for i, b := range batch {
 		commands[i] = b.data
+		if b.raisesLevel {
+			format = fsm.LevelFormat
+		}
 		if !b.deadline.IsZero() {
 			offer = min(offer, time.Until(b.deadline)-lastWord)
 		}
 	}
-	data, err := encodeBatch(stamp, commands...)
+	data, err := encodeBatchAs(format, stamp, commands...)
 	if err != nil {
 		n.deliver(batch, nil, &NotDone{Why: "the batch cannot be encoded: " + err.Error(), Cause: err})
 		return
@@ -406,7 +411,7 @@ func (n *Node) encodeLead(l lead) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encodeBatch(stamp, open, raise)
+	return encodeBatchAs(fsm.LevelFormat, stamp, open, raise)
 }
 
 // sendLead opens a leadership, or reopens one after a long stall. It carries no time. When it

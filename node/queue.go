@@ -24,6 +24,8 @@ type proposal struct {
 	asker    Asker       // who is told the answer; nil: the channel
 	answer   chan answer // one, buffered: nobody waits for a caller
 	state    proposalState
+
+	raisesLevel bool // its entry needs fsm.LevelFormat
 }
 
 // tell answers one caller; wake must follow, once after several.
