@@ -91,6 +91,8 @@ func (s *service) status(ctx context.Context, actor *boardpb.Actor, local bool) 
 		answer.Nodes = []*wirepb.NodeState{s.ownState()}
 	} else {
 		answer.Nodes = s.askStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
+		// These are faults of the cluster. They must not fail the check of a single node.
+		answer.Warnings = slices.Concat(answer.Warnings, levelWarnings(view.Cluster()), capWarnings(answer.Boards))
 	}
 	for _, state := range answer.Nodes { // suffrage as this node knows it
 		if slices.Contains(own.Nonvoters, state.Id) {

@@ -83,6 +83,9 @@ func (a *app) askStatus(ctx context.Context, local bool) (*wirepb.StatusResponse
 	if err != nil {
 		return nil, refused(err)
 	}
+	if !local && s.GetLeader().GetNodeId() == "" {
+		s = a.bestStatus(ctx, s)
+	}
 	sort.Slice(s.GetNodes(), func(i, j int) bool { return s.GetNodes()[i].GetName() < s.GetNodes()[j].GetName() })
 	return s, nil
 }
@@ -143,6 +146,11 @@ func statusTitle(s *wirepb.StatusResponse) string {
 // statusRest is what stands below the table: boards, holds that look stuck, warnings.
 func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	w := render.Document(a.stdout, a.stdoutTerminal)
+	if s.GetCluster().GetLeaderTerm() != 0 { // a node that has applied nothing does not know the level
+		if _, err := fmt.Fprintf(w, "\n%s\n", levelLine(s)); err != nil {
+			return err
+		}
+	}
 	if len(s.GetBoards()) > 0 {
 		fmt.Fprintln(w)
 		if err := a.out.Print(render.View{Table: boardTable(s.GetBoards())}); err != nil {
@@ -198,8 +206,13 @@ func nodeObject(n *wirepb.NodeState) render.Object {
 
 func statusObject(s *wirepb.StatusResponse) render.Object {
 	nodes, boards, terms := []render.Object{}, []render.Object{}, []render.Object{}
+	allowed := allowedLevels(s)
 	for _, n := range s.GetNodes() {
-		nodes = append(nodes, nodeObject(n))
+		o := nodeObject(n)
+		if level, recorded := allowed[n.GetId()]; recorded {
+			o.Add("max_level", level)
+		}
+		nodes = append(nodes, o)
 	}
 	for _, b := range s.GetBoards() {
 		boards = append(boards, boardObject(b))
@@ -215,6 +228,8 @@ func statusObject(s *wirepb.StatusResponse) render.Object {
 	}
 	o.Add("grace_ms", s.GetCluster().GetGraceMs())
 	o.Add("level", s.GetCluster().GetLevel())
+	limited, unreachable := levelHolders(s)
+	o.Add("level_held_by", append(append([]string{}, limited...), unreachable...))
 	o.Add("nodes", nodes)
 	o.Add("boards", boards)
 	o.Add("leaderships", terms)

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"sort"
 	"strings"
 	"time"
 
@@ -26,16 +25,11 @@ func (a *app) nodeListCommand() *cobra.Command {
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
 			defer a.close()
-			c, err := a.cluster(ctx)
+			s, err := a.askStatus(ctx, false)
 			if err != nil {
 				return err
 			}
-			answer, err := c.Nodes(ctx)
-			if err != nil {
-				return refused(err)
-			}
-			nodes := answer.GetNodes()
-			sort.Slice(nodes, func(i, j int) bool { return nodes[i].GetName() < nodes[j].GetName() })
+			nodes := s.GetNodes()
 			view := render.View{Lines: []render.Object{}, Table: nodeTable(nodes, leaderOf(nodes))}
 			for _, n := range nodes {
 				view.Lines, view.Names = append(view.Lines, nodeObject(n)), append(view.Names, n.GetName())

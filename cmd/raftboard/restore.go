@@ -44,7 +44,7 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := sameCluster(ctx, c, header, newCluster); err != nil {
+			if err := a.sameCluster(ctx, header, newCluster); err != nil {
 				return err
 			}
 			names := view.BoardNames()
@@ -111,13 +111,13 @@ func loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, error) {
 
 // sameCluster refuses a snapshot of another cluster that nobody asked for: no node that it names,
 // or that led, is one of this cluster's.
-func sameCluster(ctx context.Context, c *conn, header *boardpb.SnapshotHeader, other bool) error {
+func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, other bool) error {
 	if other {
 		return nil
 	}
-	answer, err := c.Cluster().Nodes(ctx)
+	answer, err := a.askStatus(ctx, false)
 	if err != nil {
-		return refused(err)
+		return err
 	}
 	named := map[string]bool{}
 	for _, n := range header.GetCluster().GetNodes() {
@@ -144,6 +144,9 @@ func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, yes c
 	}
 	var plan []string
 	for _, b := range boards {
+		if err := checkBoardLevel(b, answer.GetCluster().GetLevel()); err != nil {
+			return err
+		}
 		now := "which is not there now"
 		if row := there[b.Name()]; row.GetIncarnation() != "" {
 			now = fmt.Sprintf("in the place of the one at rev %d", row.GetRev())

@@ -41,13 +41,9 @@ func (a *app) snapshotSaveCommand() *cobra.Command {
 
 // pinNode makes the address of one node the only endpoint.
 func (a *app) pinNode(ctx context.Context, node string) error {
-	c, err := a.cluster(ctx)
+	answer, err := a.askStatus(ctx, false)
 	if err != nil {
 		return err
-	}
-	answer, err := c.Nodes(ctx)
-	if err != nil {
-		return refused(err)
 	}
 	for _, n := range answer.GetNodes() {
 		if n.GetName() == node || n.GetId() == node {
