@@ -1,0 +1,185 @@
+//go:build compat
+
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"raftboard/deploy/localcluster"
+)
+
+// patience bounds every wait. Only a failing test uses it up.
+const patience = 90 * time.Second
+
+// The variables in which tools/compat.sh names what it has built.
+const (
+	oldTree   = "COMPAT_OLD_TREE"
+	oldBinary = "COMPAT_OLD_BINARY"
+	newBinary = "COMPAT_NEW_BINARY"
+)
+
+const hold = "--max-feature-level=1"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(oldTree) == "" {
+		fmt.Fprintln(os.Stderr, "these tests need the released tree: run tools/compat.sh test")
+		os.Exit(2)
+	}
+	m.Run()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// testOldTree runs go test in the released tree.
+func testOldTree(t *testing.T, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-count=1", "-vet=off"}, args...)...)
+	cmd.Dir = os.Getenv(oldTree)
+	if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "no tests to run") {
+		t.Fatalf("in the released tree: %v\n%s", err, out)
+	}
+}
+
+// cluster is node processes that can change their binary at every start.
+type cluster struct {
+	t     *testing.T
+	dir   string
+	nodes []*localcluster.Node
+	addrs []string
+	flags []string
+}
+
+func startCluster(t *testing.T, size int, binary string, flags ...string) *cluster {
+	t.Helper()
+	c := &cluster{t: t, dir: t.TempDir(), flags: flags}
+	ports, err := localcluster.FreePorts(2 * size)
+	must(t, err)
+	for i := range size {
+		n := &localcluster.Node{Name: fmt.Sprint("n", i), GRPC: fmt.Sprint("127.0.0.1:", ports[2*i]), Raft: fmt.Sprint("127.0.0.1:", ports[2*i+1])}
+		c.nodes, c.addrs = append(c.nodes, n), append(c.addrs, n.GRPC)
+	}
+	for i := range size {
+		c.spawn(i, binary)
+	}
+	c.awaitHealthy()
+	return c
+}
+
+// spawn stops a node gracefully if it runs, and starts it with a binary.
+func (c *cluster) spawn(i int, binary string, flags ...string) {
+	c.t.Helper()
+	n := c.nodes[i]
+	if n.Process != nil {
+		n.Stop(patience)
+	}
+	args := []string{"demo-node", "--node-name", n.Name, "--data-dir", n.Name, "--grpc-addr", n.GRPC, "--raft-addr", n.Raft,
+		"--admin-addr=", "--auth=off", "--bootstrap-expect", fmt.Sprint(len(c.nodes)), "--join", strings.Join(c.addrs, ",")}
+	var err error
+	n.Process, err = localcluster.Spawn(os.Getenv(binary), c.dir, n.Name, slices.Concat(args, c.flags, flags)...)
+	must(c.t, err)
+	c.t.Cleanup(n.Kill)
+}
+
+func (c *cluster) restart(i int, binary string, flags ...string) {
+	c.t.Helper()
+	c.spawn(i, binary, flags...)
+	c.awaitHealthy()
+}
+
+// try runs a command line, whose arguments hold no spaces.
+func (c *cluster) try(binary, line string) (string, error) {
+	cmd := exec.CommandContext(c.t.Context(), os.Getenv(binary), strings.Fields(line)...)
+	var stderr strings.Builder
+	cmd.Dir, cmd.Stderr = c.dir, &stderr
+	cmd.Env = []string{"RAFTBOARD_AS=w1", "RAFTBOARD_ENDPOINTS=" + strings.Join(c.addrs, ",")}
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("raftboard %s: %w: %s", line, err, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func (c *cluster) run(binary, line string) string {
+	c.t.Helper()
+	out, err := c.try(binary, line)
+	must(c.t, err)
+	return out
+}
+
+type status struct {
+	Health string
+	Level  uint32
+	HeldBy []string `json:"level_held_by"`
+	Leader struct{ Name string }
+	Nodes  []struct{ Digest string }
+}
+
+// status is empty while no node answers.
+func (c *cluster) status() (s status) {
+	if out, err := c.try(newBinary, "status -o json"); err == nil {
+		must(c.t, json.Unmarshal([]byte(out), &s))
+	}
+	return s
+}
+
+func (c *cluster) await(what string, done func() bool) {
+	c.t.Helper()
+	poll, timeout := time.Tick(100*time.Millisecond), time.After(patience)
+	for !done() {
+		select {
+		case <-poll:
+		case <-timeout:
+			for _, n := range c.nodes {
+				c.t.Logf("%s:\n%s", n.Name, n.LastWords())
+			}
+			c.t.Fatalf("not within %v: %s; status: %+v", patience, what, c.status())
+		}
+	}
+}
+
+func (c *cluster) awaitHealthy() {
+	c.t.Helper()
+	c.await("the cluster is healthy", func() bool {
+		for _, n := range c.nodes {
+			if !n.Alive() {
+				c.t.Fatalf("%s exited:\n%s", n.Name, n.LastWords())
+			}
+		}
+		s := c.status()
+		return s.Health == "healthy" && len(s.Nodes) == len(c.nodes)
+	})
+}
+
+func (c *cluster) awaitLevel(level uint32, heldBy ...string) {
+	c.t.Helper()
+	c.await(fmt.Sprintf("feature level %d, held by %v", level, heldBy), func() bool {
+		s := c.status()
+		if s.Level > level {
+			c.t.Fatalf("the feature level rose to %d despite %v", s.Level, heldBy)
+		}
+		return s.Level == level && slices.Equal(s.HeldBy, heldBy)
+	})
+}
+
+// oldBinaryStops checks that the released binary exits, and says why, on data of a higher level.
+func (c *cluster) oldBinaryStops(i int) {
+	c.t.Helper()
+	c.spawn(i, oldBinary)
+	n := c.nodes[i]
+	c.await("the released binary exits", func() bool { return !n.Alive() })
+	if n.Wait() == nil || !strings.Contains(n.LastWords(), "this binary knows 1") {
+		c.t.Fatalf("the released binary ended with %v:\n%s", n.Wait(), n.LastWords())
+	}
+}

@@ -1,0 +1,124 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"raftboard/fsm"
+)
+
+// fill uses keys, leases, phases, the transcript and files, under names that contain tag. It returns
+// a loop that still holds claims/TAG-held. The item claims/TAG-free stays in the queue.
+func (c *cluster) fill(binary, tag string) (loop string) {
+	c.t.Helper()
+	loop = c.run(binary, "loop open --ttl 1h -o name")
+	script := `append facts/TAG {"n":1}
+		append findings/TAG "derived" --cite facts/TAG
+		invalidate facts/TAG@1 --reason wrong
+		set results/w1/TAG 1
+		set results/w1/TAG 2 --if-version 1
+		post claims/TAG-done 1
+		post claims/TAG-held 2
+		post claims/TAG-free 3
+		claim claims/TAG-done claims/TAG-held --ttl 30m --loop LOOP
+		complete claims/TAG-done --gen 1 --result {"ok":true} --loop LOOP
+		phase define TAG
+		phase write TAG {"a":1} --read 0
+		transcript post hello-TAG
+		member start --as TAG
+		files create /shared_memory/TAG.md text-TAG --loop LOOP`
+	for line := range strings.Lines(strings.NewReplacer("TAG", tag, "LOOP", loop).Replace(script)) {
+		c.run(binary, line)
+	}
+	return loop
+}
+
+// records is every record of the board. The first and last line of its file vary with the time.
+func (c *cluster) records() []string {
+	c.t.Helper()
+	lines := strings.Split(c.run(newBinary, "board snapshot default"), "\n")
+	return lines[1 : len(lines)-1]
+}
+
+func (c *cluster) wantRecords(when string, want []string) {
+	c.t.Helper()
+	if diff := cmp.Diff(want, c.records()); diff != "" {
+		c.t.Fatalf("the board changed %s (- before, + after):\n%s", when, diff)
+	}
+}
+
+func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
+	for _, store := range []string{"wal", "boltdb"} {
+		for _, snapshots := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s,snapshots=%v", store, snapshots), func(t *testing.T) {
+				t.Parallel()
+				c := startCluster(t, 1, oldBinary, "--log-store", store, "--trailing-logs=1")
+				snapshot := func(name string) {
+					if snapshots { // the node also keeps it, and cuts its log
+						c.run(newBinary, "snapshot save "+name)
+					}
+				}
+				loop := c.fill(oldBinary, "first")
+				snapshot("first.snap")
+				c.fill(oldBinary, "second")
+				want := c.records()
+				c.nodes[0].Kill()
+				c.restart(0, newBinary, hold)
+				c.wantRecords("in the upgrade", want)
+
+				c.fill(newBinary, "third")
+				snapshot("third.snap")
+				want = c.records()
+				c.restart(0, oldBinary)
+				c.wantRecords("in the return to the released binary", want)
+
+				c.restart(0, newBinary)
+				c.awaitLevel(fsm.MaxLevel)
+				c.wantRecords("when the level rose", want)
+				c.run(newBinary, "complete claims/first-held --gen 1 --loop "+loop)
+				c.wantNextItem("claims/first-free")
+
+				snapshot("risen.snap")
+				want = c.records()
+				c.oldBinaryStops(0)
+				c.restart(0, newBinary)
+				c.wantRecords("when the released binary was started too late", want)
+			})
+		}
+	}
+}
+
+func (c *cluster) wantNextItem(key string) {
+	c.t.Helper()
+	if got := c.run(newBinary, "claim --next claims/* -o template={{.key}}"); got != key {
+		c.t.Errorf("the next item is %s, want %s", got, key)
+	}
+}
+
+func TestReleasedSnapshotsAndBoardFilesRestoreWhole(t *testing.T) {
+	old := startCluster(t, 1, oldBinary)
+	old.fill(oldBinary, "saved")
+	old.run(oldBinary, "snapshot save all.snap")
+	old.run(oldBinary, "board snapshot default --to board.jsonl")
+	fresh := startCluster(t, 1, newBinary)
+	// A restore itself fails unless the records add up to the digest in the file.
+	for _, restore := range []string{
+		"snapshot restore --new-cluster --yes " + filepath.Join(old.dir, "all.snap"),
+		"board import --yes " + filepath.Join(old.dir, "board.jsonl"),
+	} {
+		fresh.run(newBinary, restore)
+		for _, read := range []string{"list -o name", "history results/w1/saved -o jsonl", "get claims/saved-done --raw",
+			"phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
+			if got, want := fresh.run(oldBinary, read), old.run(oldBinary, read); got != want || want == "" {
+				t.Errorf("after %s, %s gives\n%s\nwant\n%s", restore, read, got, want)
+			}
+		}
+		fresh.wantNextItem("claims/saved-free")
+	}
+}

@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# Checks this tree against the released commit, which it builds from git history (docs/upgrade.md).
+#   tools/compat.sh                 everything
+#   tools/compat.sh api             only the Go API and the protocol
+#   tools/compat.sh test [FLAGS]    only data, logs, upgrade and clients; FLAGS go to go test
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tools/common.sh
+
+# The path stays the same between runs, because it is a part of the keys of Go's build cache.
+old=$cache/released-$released
+if [ ! -d "$old" ]; then
+  mkdir -p "$cache"
+  unpacked=$(mktemp -d "$old.XXXXXX")
+  git archive "$released" | tar -x -C "$unpacked"
+  if [ -d "$old" ]; then rm -r "$unpacked"; else mv "$unpacked" "$old"; fi
+fi
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+check_api() {
+  packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf
+  # FILE is the strictest set of rules. Unlike WIRE_JSON it also notices a deleted RPC or message.
+  buf breaking --against "$old" --config '{"version":"v2","modules":[{"path":".","excludes":["tools"]}],"breaking":{"use":["FILE"]}}'
+
+  go_tool apidiff 0.0.0-20261014143641-f0251eb4aa3e golang.org/x/exp/cmd/apidiff
+  (cd "$old" && apidiff -m -w "$scratch/old.api" raftboard)
+  apidiff -m -incompatible "$scratch/old.api" raftboard >"$scratch/changes"
+  # apidiff exits with 0 whatever it finds. MaxLevel is meant to rise.
+  if grep -v '^- \./fsm\.MaxLevel: value changed' "$scratch/changes"; then
+    echo "these changes break programs written against $released: keep the old names and add new ones beside them" >&2
+    exit 1
+  fi
+  echo "the Go API and the protocol are compatible with $released"
+}
+
+check_behaviour() {
+  git archive "$released" cmd/raftboard/testdata/script | tar -x -C "$old"
+  sed -i.orig -f deploy/internal/compat/testdata/scripts.sed "$old"/cmd/raftboard/testdata/script/*.txtar
+  cp -R deploy/internal/compat/testdata/overlay/. "$old"
+  go build -C "$old" -buildvcs=false -o "$scratch/old" ./cmd/raftboard
+  go build -o "$scratch/new" ./cmd/raftboard
+  COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$scratch/old COMPAT_NEW_BINARY=$scratch/new \
+    go test -tags compat -count 1 ./deploy/internal/compat "$@"
+}
+
+case ${1:-all} in
+  api) check_api ;;
+  test) check_behaviour "${@:2}" ;;
+  all) check_api; check_behaviour ;;
+  *) echo "usage: tools/compat.sh [api | test [FLAGS]]" >&2; exit 2 ;;
+esac

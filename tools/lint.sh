@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Runs golangci-lint's standard linters on the lines that are newer than the released commit.
+#   tools/lint.sh              everything, with tests and files behind build tags
+#   tools/lint.sh ./client     only these packages
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tools/common.sh
+packaged_tool golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+
+status=0
+lint() {
+  golangci-lint run --no-config --default standard --new-from-rev "$released" --allow-serial-runners \
+    --max-issues-per-linter 0 --max-same-issues 0 "$@" || status=1
+}
+changed() {
+  git diff --name-only --diff-filter=d "$released" -- "$@"
+  git ls-files --others --exclude-standard -- "$@"
+}
+
+lint --build-tags compat "${@:-./...}"
+[ $# = 0 ] || exit $status
+
+# These tags replace files, so each needs a pass of its own. It covers the packages where such a file changed.
+for tag in faults race; do
+  packages=$(changed '*.go' | while read -r file; do
+    if grep -qE "^//go:build (.*[ (])?$tag" "$file"; then echo "./$(dirname "$file")"; fi
+  done | sort -u)
+  [ -z "$packages" ] || lint --build-tags $tag $packages
+done
+if [ -n "$(changed 'cmd/peerbench/*.go')" ]; then
+  cd cmd/peerbench # a module of its own
+  lint ./...
+fi
+exit $status
