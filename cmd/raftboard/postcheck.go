@@ -64,12 +64,13 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 
 // room refuses a backlog that cannot fit, and warns of one that leaves little room for results.
 func (c *backlogCheck) room(ctx context.Context, items []*boardpb.Item) error {
-	limit, need := c.settings.MaxBoardBytes, uint64(0)
+	limit, need, growth := c.settings.MaxBoardBytes, uint64(0), uint64(0)
 	for _, item := range items {
 		need += c.bytesOf(item)
+		growth += c.growthOf(item)
 	}
 	comfortable := limit / 5 * 4
-	if c.used+need <= comfortable {
+	if c.used+need+growth <= comfortable {
 		return nil
 	}
 	// Items that exist need no room, and a full board drops old versions. Only the current versions
@@ -101,16 +102,19 @@ func (c *backlogCheck) room(ctx context.Context, items []*boardpb.Item) error {
 		}
 	}
 	advice := "raftboard purge removes finished items; with keep_done and running workers, --wait 10m posts as room appears"
-	if wanted := c.used + need; wanted < state.MaxBoardBytes && limit < state.MaxBoardBytes {
-		advice = fmt.Sprintf("raftboard board settings -b %s max_board_bytes=%d raises the limit; %s", c.board.Name(), min(3*wanted, state.MaxBoardBytes), advice)
+	if wanted := c.used + need + growth; wanted < state.MaxBoardBytes && limit < state.MaxBoardBytes {
+		advice = fmt.Sprintf("raftboard board settings -b %s max_board_bytes=%d raises the limit; %s", c.board.Name(), min(2*wanted, state.MaxBoardBytes), advice)
 	}
 	sizes := fmt.Sprintf("the new items take %s, and the board holds %s of at most %s", render.Bytes(need), render.Bytes(c.used), render.Bytes(limit))
 	switch {
 	case need == 0:
 	case stays+need > limit:
 		return refusal(boardpb.Code_CODE_LIMIT_BOARD_BYTES, "the backlog does not fit, so nothing was posted: "+sizes, advice)
-	case c.used+need > comfortable:
-		c.a.warn("warning: the board may fill up before all items and their results are stored: %s\nhint: %s", sizes, advice)
+	case c.used+need+growth > comfortable:
+		if growth > 0 {
+			sizes += fmt.Sprintf("; finishing the items adds about %s plus their results", render.Bytes(growth))
+		}
+		c.a.warn("warning: the board may fill up, and a full board drops the inputs of done items: %s\nhint: %s", sizes, advice)
 	}
 	return nil
 }
@@ -118,4 +122,13 @@ func (c *backlogCheck) room(ctx context.Context, items []*boardpb.Item) error {
 // bytesOf is what an item counts for against the board's limit.
 func (c *backlogCheck) bytesOf(item *boardpb.Item) uint64 {
 	return state.EntryBytes(&boardpb.Entry{Key: item.Key, Value: item.Value, Author: c.author}) + state.LeaseBytes + state.NeedsBytes(item.Needs)
+}
+
+// growthOf estimates what an item adds once it is done, besides its result: one more version and
+// the earlier states of its lease. A namespace that removes done items does not grow.
+func (c *backlogCheck) growthOf(item *boardpb.Item) uint64 {
+	if space := c.schema.Find(item.Key); space.KeepDone > 0 || space.KeepDoneMs > 0 {
+		return 0
+	}
+	return 400 + uint64(len(item.Key))
 }
