@@ -3,19 +3,37 @@ package client
 import (
 	"context"
 	"errors"
-	"strings"
+	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
 )
 
-// WorkOptions of Board.Work.
+// WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.
 type WorkOptions struct {
 	Pattern    string        // of the items, for instance "claims/*"
 	Duration   time.Duration // of each lease; 0: the namespace's default
 	RetryAfter time.Duration // of a failed item; 0: 1 s after the first failure, then twice as long each time, up to 5 min
 	Loop       LoopOptions
 	OnError    func(error) // hears what the worker survives: no leader, a refused completion
+
+	// Concurrency is how many items are worked on at once, each in a loop of its own. 0 means 1.
+	Concurrency int
+	// UntilEmpty ends Work when no item of the pattern is ready, held, delayed, or blocked by an item
+	// that can still succeed. If parked items remain, or items that need them, Work returns a *StuckError.
+	UntilEmpty bool
+	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
+	// namespace's max_attempts parks items.
+	MaxAttempts uint32
+	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
+	// ErrAborted. The items of those that return an error go back without using up an attempt.
+	Abort <-chan struct{}
+	// OnItem is called after each attempt.
+	OnItem func(Attempt)
+	// OnProgress is called about twice a second, and once more before Work returns.
+	OnProgress func(WorkProgress)
 }
 
 // Done is what a work function hands in. ResultsKey, an owned key of this principal,
@@ -25,138 +43,256 @@ type Done struct {
 	ResultsKey string
 }
 
+var (
+	// ErrStopWork marks a fault of the worker and not of the item. When a work function returns an
+	// error that wraps it, the item goes back without using up an attempt, and Work finishes its
+	// other items and returns that error.
+	ErrStopWork = errors.New("the worker cannot continue")
+	// ErrAborted is the cause of a work function's context after WorkOptions.Abort was closed.
+	ErrAborted = errors.New("the work was aborted")
+)
+
 // itemWait is how long one claim of a worker waits for an item, idle the pause until the next.
 const (
 	itemWait = time.Minute
 	idle     = time.Second
 )
 
-// closingTime bounds the last word about an item whose work is over: long enough to sit
-// out an election several times over.
-const closingTime = time.Minute
+// partingTime is how long a stopping worker waits for an answer that it can do without.
+const partingTime = 3 * time.Second
 
-// Work opens a loop and works on items one after the other until ctx ends: wait for the
-// next, run fn, complete it with what fn returns, or fail it with fn's error. The end of
-// ctx is a wish to stop: no further claim is made, the item at hand is finished and
-// completed while it is still renewed, then the loop is closed and Work returns nil. fn's
-// own context ends only when its lease is lost; fn should then return, whatever it did.
-// A panic of fn passes through; the lease then runs out. Refusals that no retry can
-// mend (wrong pattern, forbidden) end Work as an error.
+// Work works on items until ctx ends: it waits for the next item, runs fn, and completes the item
+// with what fn returns, or fails it with fn's error. A result that the board does not accept fails
+// the item too.
+//
+// The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
+// loops and returns nil. fn's own context ends only when its lease is lost or the work is aborted;
+// fn should then return. A panic of fn is not recovered.
+//
+// Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
+// result until there is room; with UntilEmpty it gives the item back and returns the refusal.
+// Refusals that no retry can mend (wrong pattern, forbidden) end Work as an error.
 func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Context, *Lease) (Done, error)) error {
-	w := &worker{b: b, opts: opts, fn: fn}
-	defer w.close(ctx)
-	for failures := 0; ctx.Err() == nil; {
-		worked, err := w.one(ctx)
-		switch {
-		case err == nil && worked:
-			failures = 0
-			continue
-		case err == nil:
-			failures = 0
-			_ = b.c.rest(ctx, backoff(0, idle, idle)) // also where the server looked at a part of a long queue
-		case ctx.Err() != nil:
-		case survivable(err):
-			w.report(err)
-			_ = b.c.rest(ctx, backoff(failures, 50*time.Millisecond, time.Second))
-			failures++
-		default:
-			return err
-		}
-		if b.c.ctx.Err() != nil {
-			return ErrClosed
-		}
+	if opts.Concurrency < 0 {
+		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "concurrency",
+			Message: fmt.Sprintf("concurrency: %d is below 0", opts.Concurrency), Hint: "use 1 or more"}}
 	}
-	return nil
+	w := &worker{b: b, opts: opts, fn: fn, began: time.Now(), waiting: newTurn(),
+		started: make(chan struct{}), ranDry: make(chan struct{}, 1)}
+	w.claiming, w.stopClaiming = context.WithCancel(ctx)
+	defer w.stopClaiming()
+	working, abort := context.WithCancel(context.WithoutCancel(ctx))
+	defer abort()
+	w.working = working
+	go func() {
+		select {
+		case <-opts.Abort:
+			w.stopClaiming()
+			abort()
+		case <-working.Done():
+		}
+	}()
+
+	var slots, monitor sync.WaitGroup
+	monitoring, stopMonitor := context.WithCancel(working)
+	defer stopMonitor()
+	if opts.UntilEmpty || opts.OnProgress != nil {
+		monitor.Go(func() { w.monitor(monitoring) })
+	}
+	for i := 1; i < opts.Concurrency; i++ {
+		loop := opts.Loop
+		if loop.Nonce != "" { // the same nonce would give every slot the same loop
+			loop.Nonce = fmt.Sprintf("%s-%d", loop.Nonce, i)
+		}
+		slots.Go(func() { w.runSlot(loop) })
+	}
+	w.runSlot(opts.Loop) // on this goroutine, so that the caller of a single worker can recover a panic
+	slots.Wait()
+	stopMonitor()
+	monitor.Wait()
+	w.finalProgress()
+	return w.err
 }
 
 // worker is one run of Board.Work.
 type worker struct {
-	b    *Board
-	opts WorkOptions
-	fn   func(context.Context, *Lease) (Done, error)
-	loop *Loop
+	b     *Board
+	opts  WorkOptions
+	fn    func(context.Context, *Lease) (Done, error)
+	began time.Time
+
+	claiming     context.Context // ends when no more items are to be claimed
+	stopClaiming context.CancelFunc
+	working      context.Context // ends when the work is aborted
+	unanswered   atomic.Bool     // a call after the abort got no answer in time
+
+	// A board allows only so many waits, and each takes an idempotency key. So one idle slot waits on
+	// the board, and the others wait for this turn.
+	waiting turn
+
+	started   chan struct{} // closed once the board has accepted a claim, and with it the pattern
+	startOnce sync.Once
+	ranDry    chan struct{} // tells the monitor that a slot found nothing to claim
+
+	mu       sync.Mutex // also held during callbacks
+	progress WorkProgress
+	err      error
+}
+
+// stop drains the worker. The first reason to stop decides what Work returns.
+func (w *worker) stop(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.claiming.Err() == nil {
+		w.err = err
+		w.stopClaiming()
+	}
 }
 
 func (w *worker) report(err error) {
 	if w.opts.OnError != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		w.opts.OnError(err)
 	}
 }
 
 // survivable errors go away by waiting, or with a new loop.
 func survivable(err error) bool {
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrLoopEnded) || errors.Is(err, ErrRateLimited) ||
-		errors.Is(err, ErrLimitRequests) || errors.Is(err, ErrLimitInFlight) || errors.Is(err, ErrLimitWaits) ||
-		errors.Is(err, ErrReadTimeout)
+	switch CodeOf(err) {
+	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_LOOP_ENDED,
+		boardpb.Code_CODE_RATE_LIMITED, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_LIMIT_IN_FLIGHT,
+		boardpb.Code_CODE_LIMIT_WAITS, boardpb.Code_CODE_LIMIT_LOOPS, boardpb.Code_CODE_LIMIT_LEASES,
+		boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
+		return true
+	}
+	return false
 }
 
-// one claims and works on one item; false if there was none.
-func (w *worker) one(ctx context.Context) (bool, error) {
-	if w.loop == nil {
-		l, err := w.b.OpenLoop(ctx, w.opts.Loop)
-		if err != nil {
-			return false, err
+// runSlot works on one item after the other until the worker stops.
+func (w *worker) runSlot(opts LoopOptions) {
+	var loop *Loop
+	defer func() { w.close(loop) }()
+	for failures := 0; w.claiming.Err() == nil; {
+		var err error
+		if loop == nil {
+			loop, err = w.b.OpenLoop(w.claiming, opts)
 		}
-		w.loop = l
+		if err == nil {
+			err = w.one(loop)
+		}
+		if errors.Is(err, ErrLoopEnded) {
+			loop = nil // it was silent for too long, in a pause perhaps; the next one starts afresh
+		}
+		switch {
+		case w.b.c.ctx.Err() != nil:
+			w.stop(ErrClosed)
+		case err == nil || w.claiming.Err() != nil:
+			failures = 0
+		case survivable(err):
+			w.report(err)
+			_ = w.b.c.rest(w.claiming, backoff(failures, 50*time.Millisecond, time.Second))
+			failures++
+		default:
+			w.stop(err)
+		}
 	}
-	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel() // also when fn panics: the lease is let go
-	op := &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration)}
-	lease, _, err := w.loop.claim(ctx, work, ClaimOptions{Wait: itemWait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
-	if errors.Is(err, ErrLoopEnded) {
-		w.loop = nil // it was silent for too long, in a pause perhaps; the next one starts afresh
-	}
-	if err != nil || lease == nil {
-		return false, err
-	}
-	done, err := w.fn(lease.Context(), lease)
-	w.finish(ctx, lease, done, err)
-	return true, nil
 }
 
-// finish has the last word about an item. Its outcome is the server's to decide: a lease
-// that was lost meanwhile is refused there.
-func (w *worker) finish(ctx context.Context, lease *Lease, done Done, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closingTime)
-	defer cancel()
-	switch {
-	case err == nil:
-		_, err = lease.Complete(ctx, done.Result, done.ResultsKey)
-	case errors.Is(context.Cause(lease.Context()), ErrLost):
-	default:
-		_, err = lease.Fail(ctx, reason(err), w.retryAfter(lease))
+// one claims an item and works on it, unless none comes in time.
+func (w *worker) one(loop *Loop) error {
+	holding, letGo := context.WithCancel(context.WithoutCancel(w.working))
+	defer letGo() // also when fn panics
+	lease, err := w.next(holding, loop)
+	if lease == nil {
+		return err
 	}
+	w.attemptBegan()
+	if w.claiming.Err() != nil {
+		w.attemptEnded(w.giveBack(lease, nil))
+		return nil
+	}
+	// An abort ends only fn's context: the lease is renewed until fn has returned.
+	ctx, cancel := context.WithCancelCause(lease.Context())
+	defer cancel(ErrWorkEnded)
+	defer context.AfterFunc(w.working, func() { cancel(ErrAborted) })()
+	done, err := w.fn(ctx, lease)
+	w.attemptEnded(w.settle(lease, done, err))
+	return nil
+}
+
+// next claims the next item, and waits for one if none is ready.
+func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
+	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
+		op := &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration)}
+		lease, _, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+		return lease, err
+	}
+	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
+	ctx, cancel := outlast(w.claiming, partingTime)
+	lease, err := claim(ctx, 0)
+	cancel()
 	if err != nil {
-		w.report(err)
+		return nil, err
 	}
+	w.startOnce.Do(func() { close(w.started) })
+	if lease != nil {
+		return lease, nil
+	}
+	if w.opts.UntilEmpty {
+		select {
+		case w.ranDry <- struct{}{}:
+		default:
+		}
+	}
+	if err := w.waiting.take(w.claiming); err != nil {
+		return nil, err
+	}
+	defer w.waiting.give()
+	asked := time.Now()
+	if lease, err = claim(w.claiming, itemWait); lease == nil && err == nil {
+		err = w.b.c.rest(w.claiming, idle-time.Since(asked)) // a wait that ends at once must not spin
+	}
+	return lease, err
 }
 
-func (w *worker) retryAfter(lease *Lease) time.Duration {
-	if w.opts.RetryAfter > 0 {
-		return w.opts.RetryAfter
-	}
-	return lease.RetryAfter()
+// outlast returns a context that ends d after its parent, or d from now if the parent has ended.
+func outlast(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	unhook := context.AfterFunc(parent, func() {
+		select {
+		case <-time.After(d):
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { unhook(); cancel() }
 }
 
-// maxReason is how many bytes of valid UTF-8 a failure may carry (SPEC 1.2).
-const maxReason = 512
-
-// reason fits an error into maxReason.
-func reason(err error) string {
-	s := strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\x00", ""), "")
-	if len(s) > maxReason {
-		s = strings.ToValidUTF8(s[:maxReason], "")
-	}
-	return s
-}
-
-func (w *worker) close(ctx context.Context) {
-	if w.loop == nil {
+func (w *worker) close(loop *Loop) {
+	if loop == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.b.c.cfg.Timeout)
+	ctx, cancel := w.callContext(w.b.c.cfg.Timeout)
 	defer cancel()
-	if err := w.loop.Close(ctx); err != nil {
+	if err := loop.Close(ctx); err != nil {
 		w.report(err)
+	}
+}
+
+// callContext bounds a call that a drain must not interrupt. An abort shortens it, and once the
+// cluster has left such a call unanswered, the remaining ones do not wait at all.
+func (w *worker) callContext(timeout time.Duration) (context.Context, context.CancelFunc) {
+	if w.unanswered.Load() {
+		return w.working, func() {}
+	}
+	parent, release := outlast(w.working, partingTime)
+	ctx, cancel := context.WithTimeout(parent, timeout)
+	return ctx, func() {
+		if parent.Err() != nil {
+			w.unanswered.Store(true)
+		}
+		cancel()
+		release()
 	}
 }

@@ -43,6 +43,9 @@ func hintOf(r *boardpb.Result) string {
 		if r.GetRetryAfterMs() == 0 && r.GetField() == "parked" {
 			return "take other work; whoever runs this may make it claimable again: raftboard unpark " + key
 		}
+		if r.GetField() == "blocked" {
+			return fmt.Sprintf("raftboard why %s shows what it needs; --wait 5m waits until that is done", key)
+		}
 	case boardpb.Outcome_OUTCOME_DONE:
 		return "take other work; an orchestrator may make it claimable again: raftboard reopen " + key
 	}
@@ -77,7 +80,7 @@ func hintOf(r *boardpb.Result) string {
 		}
 		return "raftboard schema shows what each namespace takes: append, set, or post and claim"
 	case boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
-		return "wait; or write from a program with a loop of its own, as raftboard run and the Go client do: it has no such limit"
+		return "wait, or let the cluster reach feature level 2 (raftboard status shows it), where the command line's keys do not pile up"
 	case boardpb.Code_CODE_BAD_REQUEST:
 		return fieldHint(r)
 	case boardpb.Code_CODE_BAD_PATH:

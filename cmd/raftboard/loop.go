@@ -86,8 +86,8 @@ func (a *app) loopOpenCommand() *cobra.Command {
 		args: cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
 			defer a.close()
-			if ttl < 0 {
-				return exitcode.Usagef("--ttl 30s", "--ttl %v must not be negative", ttl)
+			if ttl <= 0 {
+				return exitcode.Usagef("--ttl 30s", "--ttl %v must be above zero", ttl)
 			}
 			b, err := a.board(ctx)
 			if err != nil {
@@ -110,11 +110,15 @@ func (a *app) loopOpenCommand() *cobra.Command {
 
 func (a *app) loopKeepaliveCommand() *cobra.Command {
 	var every time.Duration
-	c := leaf(verb{use: "keepalive [LOOP]", short: "Renew a loop and the leases it holds",
+	var c *cobra.Command
+	c = leaf(verb{use: "keepalive [LOOP]", short: "Renew a loop and the leases it holds",
 		examples: [2]string{`raftboard loop keepalive --every 10s`, `raftboard loop keepalive $LOOP`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
+			if c.Flags().Changed("every") && every <= 0 {
+				return exitcode.Usagef("--every 10s", "--every %v must be above zero", every)
+			}
 			id, err := a.loopOf(args)
 			if err != nil {
 				return err

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
 )
 
@@ -25,6 +26,10 @@ func main() { os.Exit(realMain()) }
 // realMain exists for the test scripts, which run it under the name of the binary.
 func realMain() int {
 	lateTimers()
+	if len(os.Args) == 2 && os.Args[1] == job.GuardArg {
+		job.RunGuard(os.Stdin)
+		return exitcode.OK
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) }) // a second signal ends a command at once
 	defer stop()
@@ -37,6 +42,13 @@ func run(ctx context.Context, args []string) error {
 	root := a.root()
 	if len(args) > 0 && args[0] == "help" { // as many programs have it
 		args = append(slices.Clone(args[1:]), "--help")
+	}
+	prepare := root.PersistentPreRunE
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := prepare(cmd, args); err != nil {
+			return err
+		}
+		return roundUpDurations(cmd.Flags())
 	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)

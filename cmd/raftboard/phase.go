@@ -82,39 +82,31 @@ func (a *app) phaseInLoop(ctx context.Context, did string, cmd *boardpb.Command)
 }
 
 func (a *app) phaseLockCommand() *cobra.Command {
-	var ttl time.Duration
-	c := leaf(verb{use: "lock PHASE", short: "Take the lock of a phase, and become its owner",
+	var c *cobra.Command
+	c = leaf(verb{use: "lock PHASE", short: "Take the lock of a phase, and become its owner",
 		long:     "Held by another, or waiting for other phases: exit 4. The lock belongs to --loop.",
 		examples: [2]string{`raftboard phase lock research --loop $LOOP`, `raftboard phase lock research --loop $LOOP --ttl 10m`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			op := &boardpb.PhaseLock{Phase: args[0], DurationMs: optionalMs(ttl)}
+			op := &boardpb.PhaseLock{Phase: args[0], DurationMs: givenMs(c.Flags(), "ttl")}
 			return a.phaseInLoop(ctx, "locked "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseLock{PhaseLock: op}})
 		}})
-	c.Flags().DurationVar(&ttl, "ttl", 0, "duration of the lock (default: 30m)")
+	c.Flags().Duration("ttl", 0, "duration of the lock (default: 30m)")
 	return c
-}
-
-func optionalMs(d time.Duration) *int64 {
-	if d == 0 {
-		return nil
-	}
-	ms := d.Milliseconds()
-	return &ms
 }
 
 func (a *app) phaseRenewCommand() *cobra.Command {
 	var gen uint64
-	var ttl time.Duration
-	c := leaf(verb{use: "renew PHASE", short: "Renew the lock of a phase",
+	var c *cobra.Command
+	c = leaf(verb{use: "renew PHASE", short: "Renew the lock of a phase",
 		examples: [2]string{`raftboard phase renew research --loop $LOOP --gen 1`, `raftboard phase renew research --loop $LOOP --gen 1 --ttl 1h`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			op := &boardpb.PhaseRenew{Phase: args[0], Generation: gen, DurationMs: optionalMs(ttl)}
+			op := &boardpb.PhaseRenew{Phase: args[0], Generation: gen, DurationMs: givenMs(c.Flags(), "ttl")}
 			return a.phaseInLoop(ctx, "renewed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseRenew{PhaseRenew: op}})
 		}})
 	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock")
-	c.Flags().DurationVar(&ttl, "ttl", 0, "renew for this long (default: the lock's own duration)")
+	c.Flags().Duration("ttl", 0, "renew for this long (default: the lock's own duration)")
 	return c
 }
 

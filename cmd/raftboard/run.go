@@ -14,11 +14,9 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 )
-
-// killAfter is how long a child may take to end after SIGTERM.
-const killAfter = 10 * time.Second
 
 // lastWords bounds the calls made after the child ended, also when we are interrupted.
 const lastWords = 5 * time.Second
@@ -42,7 +40,8 @@ func (a *app) runCommand() *cobra.Command {
 			"exit 4; so too for a revoked token, which shows when the lease is next renewed. Held or done: exit 4. Nothing to\n" +
 			"claim: exit 124. With --wait it waits for its turn. What --next claimed and failed is claimed again after 1 s, then 2 s and\n" +
 			"so on, up to 5 min. A run that is killed with SIGKILL leaves its child working; once the lease has expired that can\n" +
-			"complete nothing.",
+			"complete nothing. RAFTBOARD_ATTEMPT counts the attempts. RAFTBOARD_NEEDS_FILE names a file with a line for each item that\n" +
+			"this one needed: its key, a tab, and the reference of its result.",
 		examples: [2]string{`raftboard run --claim claims/build --ttl 1m -- make all`,
 			`raftboard run --next 'claims/*' --wait 10m --result out.json -- ./worker.sh`},
 		args: cobra.MinimumNArgs(1),
@@ -74,33 +73,24 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	if err != nil {
 		return err
 	}
-	loop, err := b.OpenLoop(ctx, client.LoopOptions{TTL: loopTTL(f.ttl)})
-	if err != nil {
-		return refused(err)
-	}
-	defer func() {
-		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWords)
-		defer cancel()
-		if err := loop.Close(end); err != nil {
-			a.warn("warning: loop %s was not closed: %v", loop.ID(), err)
-		}
-	}()
+	c := &claimant{a: a, b: b, flags: f.claimFlags, keys: []string{f.claim}, ttl: loopTTL(f.ttl)}
+	defer c.close(ctx)
 	// The lease belongs to the child's life, not to ours: it stays renewed while the child winds up.
 	work, leave := context.WithCancel(context.WithoutCancel(ctx))
 	defer leave()
 	stay := context.AfterFunc(ctx, leave) // until it is granted there is nothing to wind up
-	r, err := a.take(work, loop, &f.claimFlags, f.claim)
+	r, err := c.take(work)
 	if !stay() {
 		return ctx.Err()
 	}
 	if err != nil {
 		return err
 	}
-	lease := loop.Held(r.GetKey(), r.GetGeneration())
+	lease := c.loop.Held(r.GetKey(), r.GetGeneration())
 	if lease == nil {
 		return fmt.Errorf("the lease of %s was over before the command could start", r.GetKey())
 	}
-	a.warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), loop.ID())
+	a.warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.loop.ID())
 	return a.child(ctx, f, lease, argv)
 }
 
@@ -112,67 +102,81 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, argv 
 		cmd.Stdin = os.Stdin
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Env = append(append(os.Environ(), a.g.secureEnv()...), "RAFTBOARD_LOOP="+lease.Loop().ID(), "RAFTBOARD_KEY="+lease.Key(),
-		fmt.Sprintf("RAFTBOARD_GENERATION=%d", lease.Generation()), "RAFTBOARD_BOARD="+a.g.board, "RAFTBOARD_AS="+a.g.as,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.endpoints, ",")) // or the child's commands would reach another cluster
-	if err := cmd.Start(); err != nil {
+	env, cleanUp, err := a.childEnv(lease)
+	if err == nil {
+		defer cleanUp()
+		cmd.Env = env
+		err = cmd.Start()
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.settle(f, lease, "the command did not start"))
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }() // ends with the child, which is killed at the latest
-	select {
-	case err := <-ended:
-		return a.childEnded(f, lease, err)
-	case <-lease.Lost():
-		stopGroup(cmd.Process.Pid, ended)
-		e := lease.Ended()
-		why := exitcode.EnumWord(e.Cause.String(), "ENDED_BY_")
-		if e.Refused != nil {
-			why = e.Refused.Message
+	running, stop := context.WithCancel(lease.Context())
+	defer stop()
+	defer context.AfterFunc(ctx, stop)()
+	var exit *job.ExitError
+	switch err := job.Wait(running, cmd); {
+	case err == nil:
+		return a.settle(f, lease, "")
+	case errors.As(err, &exit):
+		if err := a.settle(f, lease, exit.Error()); err != nil {
+			return err
 		}
-		return &exitcode.Error{Status: exitcode.State,
-			Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s; the command was stopped", lease.Key(), lease.Generation(), why),
-			Hint: "raftboard claims " + lease.Key()}
-	case <-ctx.Done():
-		stopGroup(cmd.Process.Pid, ended)
+		return &exitcode.Silent{Status: exit.Status}
+	case errors.Is(err, client.ErrLost):
+		return leaseLost(lease)
+	case errors.Is(err, context.Canceled):
 		if err := a.settle(f, lease, interrupted); err != nil {
 			a.warn("warning: %s was not given back: %v", lease.Key(), err)
 		}
 		return ctx.Err()
-	}
-}
-
-// stopGroup ends a child's process group: SIGTERM, then SIGKILL.
-func stopGroup(pid int, ended <-chan error) {
-	syscall.Kill(-pid, syscall.SIGTERM)
-	timer := time.NewTimer(killAfter)
-	defer timer.Stop()
-	select {
-	case <-ended:
-	case <-timer.C:
-		syscall.Kill(-pid, syscall.SIGKILL)
-		<-ended
-	}
-	syscall.Kill(-pid, syscall.SIGKILL) // what the child left behind in its group
-}
-
-// childEnded completes or fails the item; the child's status is ours if that was accepted.
-func (a *app) childEnded(f *runFlags, lease *client.Lease, err error) error {
-	var exit *exec.ExitError
-	switch {
-	case err == nil:
-		return a.settle(f, lease, "")
-	case !errors.As(err, &exit):
+	default:
 		return errors.Join(err, a.settle(f, lease, "the command could not be waited for"))
 	}
-	status := exit.ExitCode()
-	if ws, is := exit.Sys().(syscall.WaitStatus); is && ws.Signaled() {
-		status = 128 + int(ws.Signal())
+}
+
+// childEnv is the environment of a command that works under a lease. The prerequisites go into a
+// file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
+func (a *app) childEnv(lease *client.Lease) (env []string, cleanUp func(), err error) {
+	needs, cleanUp := os.DevNull, func() {}
+	if len(lease.Needs()) > 0 {
+		if needs, err = writeNeeds(lease.Needs()); err != nil {
+			return nil, nil, fmt.Errorf("writing the list of prerequisites (TMPDIR says where): %w", err)
+		}
+		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
 	}
-	if err := a.settle(f, lease, fmt.Sprintf("the command ended with %d", status)); err != nil {
-		return err
+	return append(append(os.Environ(), a.g.secureEnv()...), "RAFTBOARD_LOOP="+lease.Loop().ID(), "RAFTBOARD_KEY="+lease.Key(),
+		fmt.Sprintf("RAFTBOARD_GENERATION=%d", lease.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", lease.Attempt()),
+		"RAFTBOARD_NEEDS_FILE="+needs, "RAFTBOARD_BOARD="+a.g.board, "RAFTBOARD_AS="+a.g.as,
+		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.endpoints, ",")), cleanUp, nil // or the child's commands would reach another cluster
+}
+
+func writeNeeds(needs []*boardpb.Need) (path string, err error) {
+	var lines []byte
+	for _, need := range needs {
+		lines = fmt.Appendf(lines, "%s\t%s\n", need.GetKey(), need.GetResultRef())
 	}
-	return &exitcode.Silent{Status: status}
+	file, err := os.CreateTemp("", "raftboard-needs-")
+	if err != nil {
+		return "", err
+	}
+	_, err = file.Write(lines)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return "", errors.Join(err, os.Remove(file.Name()))
+	}
+	return fromRoot(file.Name()), nil
+}
+
+// leaseLost explains why a command was stopped.
+func leaseLost(lease *client.Lease) error {
+	e := lease.Ended()
+	why := exitcode.EnumWord(e.Cause.String(), "ENDED_BY_")
+	if e.Refused != nil {
+		why = e.Refused.Message
+	}
+	return &exitcode.Error{Status: exitcode.State,
+		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s; the command was stopped", lease.Key(), lease.Generation(), why),
+		Hint: "raftboard claims " + lease.Key()}
 }
 
 // interrupted is the reason of an item that was given back because run was told to stop: nothing is wrong with it.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"os/signal"
@@ -81,4 +82,43 @@ func (w *signalWatch) dump(logger hclog.Logger) {
 		}
 	}
 	logger.Info("SIGUSR1: state", "raft", state, "goroutines", stacks.String())
+}
+
+// watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends the
+// command's context, which drains. The second one, or SIGHUP, ends aborted. One more ends the process,
+// and the guard then kills the commands.
+func watchWorkerSignals(say func(string)) (aborted context.Context, stop func()) {
+	signals, brokenPipes := make(chan os.Signal, 4), make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	signal.Notify(brokenPipes, syscall.SIGPIPE) // Ctrl-C ends the tee in `work 2>&1 | tee log`, and the drain must go on
+	aborted, abort := context.WithCancel(context.Background())
+	go func() {
+		defer abort()
+		var last time.Time
+		for s := range signals {
+			// The messages get goroutines, because stderr may block and the next signal must still count.
+			switch {
+			case s == syscall.SIGHUP:
+				abort()
+			case time.Since(last) < sameSignal:
+				continue
+			case last.IsZero():
+				go say("draining: the running commands may finish; Ctrl-C again stops them")
+			case aborted.Err() == nil:
+				go say("stopping the commands and giving their items back")
+				abort()
+			default:
+				os.Exit(exitcode.Interrupted)
+			}
+			last = time.Now()
+		}
+	}()
+	return aborted, func() {
+		signal.Stop(signals)
+		signal.Stop(brokenPipes)
+		close(signals)
+	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -19,7 +18,7 @@ import (
 
 // workCommands are the verbs of items and leases.
 func (a *app) workCommands() []*cobra.Command {
-	return []*cobra.Command{a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(), a.completeCommand(), a.failCommand(),
+	return []*cobra.Command{a.workerCommand(), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(), a.completeCommand(), a.failCommand(),
 		a.claimsCommand(), a.reopenCommand(), a.unparkCommand(), a.phaseCommand(), a.transcriptCommand(), a.executionCommand(), a.loopCommand()}
 }
 
@@ -38,7 +37,7 @@ func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
 }
 
 // command makes the claim of a key, or of the next item of a pattern.
-func (f *claimFlags) command(wait time.Duration, keys ...string) *boardpb.Command {
+func (f *claimFlags) command(wait, confirm time.Duration, keys ...string) *boardpb.Command {
 	var duration *int64
 	if f.ttlSet { // zero is not "unset": the board refuses it
 		ms := f.ttl.Milliseconds()
@@ -46,36 +45,15 @@ func (f *claimFlags) command(wait time.Duration, keys ...string) *boardpb.Comman
 	}
 	if f.next != "" {
 		return &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: f.next,
-			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds()}}}
+			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}}}
 	}
-	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds()}
+	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}
 	if len(keys) == 1 {
 		op.Key = keys[0]
 	} else {
 		op.Keys = keys
 	}
 	return &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
-}
-
-// take claims, and says what is in the way before it waits for that to go.
-func (a *app) take(ctx context.Context, l *client.Loop, f *claimFlags, keys ...string) (*boardpb.Result, error) {
-	if f.wait < 0 || f.wait > client.MaxWait {
-		return nil, exitcode.Usagef("--wait 5m", "--wait %v is not between 0 and %v", f.wait, client.MaxWait)
-	}
-	r, err := settled(l.Do(ctx, f.command(0, keys...)))
-	switch {
-	case f.wait == 0:
-		return r, err
-	case r.GetOutcome() == boardpb.Outcome_OUTCOME_HELD, r.GetOutcome() == boardpb.Outcome_OUTCOME_TIMEOUT,
-		r.GetOutcome() == boardpb.Outcome_OUTCOME_NOT_READY && r.GetRetryAfterMs() > 0:
-		a.warn("%s; waiting up to %v", r.GetMessage(), f.wait)
-		key := rand.Text()
-		r, err = settled(l.Do(client.WithIdempotencyKey(ctx, key), f.command(f.wait, keys...)))
-		if ctx.Err() != nil {
-			a.waitNoMore(ctx, l, key, keys)
-		}
-	}
-	return r, err
 }
 
 // waitNoMore ends a claim that waits for somebody who was interrupted, and gives back what it came to.
@@ -132,31 +110,25 @@ func (a *app) claimCommand() *cobra.Command {
 
 // claim opens a loop where none is named, and closes it again unless it holds something.
 func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
-	own := a.g.loop == ""
-	if own {
-		ttl := f.ttl
-		if !f.ttlSet {
-			ttl = a.defaultLease(ctx, append(keys, "")[0], f.next)
-		}
-		id, err := a.openLoop(ctx, loopTTL(ttl), "")
-		if err != nil {
-			return err
-		}
-		a.g.loop = id
-	}
 	b, err := a.board(ctx)
 	if err != nil {
 		return err
 	}
-	r, err := a.take(ctx, b.AttachLoop(a.g.loop), &f, keys...)
+	c := &claimant{a: a, b: b, flags: f, keys: keys, handsOver: true}
+	switch {
+	case a.g.loop != "":
+		c.loop = b.AttachLoop(a.g.loop)
+	case f.ttlSet:
+		c.ttl = loopTTL(f.ttl)
+	default:
+		c.ttl = loopTTL(a.defaultLease(ctx, append(keys, "")[0], f.next))
+	}
+	r, err := c.take(ctx)
 	if err != nil {
-		if own {
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWords) // also when we are interrupted
-			defer cancel()
-			a.closeLoop(last, a.g.loop)
-		}
+		c.close(ctx)
 		return err
 	}
+	a.g.loop = c.loop.ID()
 	r.Loop = a.g.loop
 	if len(keys) > 1 {
 		var all []string
@@ -178,6 +150,25 @@ func claimedText(r *boardpb.Result) string {
 	for _, p := range r.GetPrevious() {
 		text += fmt.Sprintf("\nbefore: %s, generation %d, ended by %s", p.GetOwner(), p.GetGeneration(),
 			exitcode.EnumWord(p.GetEndedBy().String(), "ENDED_BY_"))
+		if refs := p.GetPartialRefs(); len(refs) > 0 {
+			text += "\n  partial work: " + strings.Join(refs, " ")
+		}
+		if n := p.GetPartialOmitted(); n > 0 {
+			text += fmt.Sprintf(" (%d more not listed)", n)
+		}
+	}
+	for _, need := range r.GetNeeds() {
+		switch text += "\nneeds: " + need.GetKey(); {
+		case need.GetPurged():
+			text += ", purged"
+		case need.GetResultRef() == "":
+			text += ", no result"
+		default:
+			text += ", result " + need.GetResultRef()
+		}
+	}
+	if version := r.GetPostedVersion(); version > 0 {
+		text += fmt.Sprintf("\ninput: %s@%d; the value below has replaced it", r.GetKey(), version)
 	}
 	if len(r.GetValue()) > 0 {
 		text += "\n" + oneLine(r.GetValue())
@@ -187,7 +178,7 @@ func claimedText(r *boardpb.Result) string {
 
 func (a *app) heartbeatCommand() *cobra.Command {
 	var lease leaseFlags
-	var extend, every time.Duration
+	var every time.Duration
 	var c *cobra.Command
 	c = leaf(verb{use: "heartbeat KEY", short: "Renew a lease and its loop",
 		examples: [2]string{`raftboard heartbeat claims/build --loop $LOOP --gen 2`,
@@ -198,15 +189,11 @@ func (a *app) heartbeatCommand() *cobra.Command {
 			if every < 0 || c.Flags().Changed("every") && every == 0 {
 				return exitcode.Usagef("--every 10s", "--every %v must be above zero", every)
 			}
-			op := &boardpb.Heartbeat{Key: args[0], Generation: lease.of(args[0])}
-			if c.Flags().Changed("extend") {
-				ms := extend.Milliseconds()
-				op.ExtendMs = &ms
-			}
+			op := &boardpb.Heartbeat{Key: args[0], Generation: lease.of(args[0]), ExtendMs: givenMs(c.Flags(), "extend")}
 			return a.heartbeat(ctx, op, every)
 		}})
 	lease.declare(c.Flags())
-	c.Flags().DurationVar(&extend, "extend", 0, "renew for this long (default: the lease's own duration)")
+	c.Flags().Duration("extend", 0, "renew for this long (default: the lease's own duration)")
 	c.Flags().DurationVar(&every, "every", 0, "go on renewing until interrupted or refused")
 	c.ValidArgsFunction = a.completeClaims
 	return c
@@ -302,17 +289,26 @@ func (a *app) failCommand() *cobra.Command {
 	var lease leaseFlags
 	var reason string
 	var retryAfter time.Duration
+	var park bool
 	c := leaf(verb{use: "fail KEY", short: "Give a claimed item back because it can't be done (now)",
 		examples: [2]string{`raftboard fail claims/build --loop $LOOP --gen 2 --reason "no access to the repository"`,
 			`raftboard fail claims/build --loop $LOOP --gen 2 --reason "rate limit" --retry-after 5m`},
 		args: cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			return a.lease(ctx, "failed", args[0], &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: args[0],
-				Generation: lease.of(args[0]), Reason: reason, RetryAfterMs: retryAfter.Milliseconds()}}})
+			did := "failed"
+			if park {
+				if retryAfter != 0 {
+					return exitcode.Usagef("leave out one of them", "--park and --retry-after exclude each other")
+				}
+				did = "parked"
+			}
+			return a.lease(ctx, did, args[0], &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: args[0],
+				Generation: lease.of(args[0]), Reason: reason, RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
 		}})
 	lease.declare(c.Flags())
 	c.Flags().StringVar(&reason, "reason", "", "why, for whoever claims it next")
 	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "claimable again after this time")
+	c.Flags().BoolVar(&park, "park", false, "take it out of the queue until raftboard unpark")
 	c.ValidArgsFunction = a.completeClaims
 	return c
 }
@@ -332,7 +328,7 @@ func (a *app) reopenCommand() *cobra.Command {
 func (a *app) unparkCommand() *cobra.Command {
 	c := leaf(verb{use: "unpark KEY", short: "Make a parked item claimable again, with all its attempts (orchestrator, supervisor, operator)",
 		long: "An item is parked when it was claimed as often as max_attempts of its namespace allows and was not completed.\n" +
-			"`raftboard claims --parked` lists the parked ones with their reasons.",
+			"`fail --park` and `work` park items too. `raftboard claims --parked` lists the parked ones with their reasons.",
 		examples: [2]string{`raftboard unpark claims/build`, `raftboard unpark claims/review-api --as orchestrator`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {

@@ -1,0 +1,183 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Attempt tells how Board.Work's attempt at an item ended.
+type Attempt struct {
+	Key     string
+	Number  uint32 // see Lease.Attempt
+	Outcome AttemptOutcome
+	Err     error // why the item is not done; nil if it was given back before its work began
+}
+
+// AttemptOutcome is what became of an item after an attempt.
+type AttemptOutcome string
+
+// The outcomes of an attempt.
+const (
+	AttemptDone      AttemptOutcome = "done"
+	AttemptFailed    AttemptOutcome = "failed"     // the item will be tried again
+	AttemptParked    AttemptOutcome = "parked"     // it failed, and waits for an operator
+	AttemptGivenBack AttemptOutcome = "given back" // nothing is wrong with the item
+	AttemptLost      AttemptOutcome = "lost"       // the lease ended first, or the board did not answer
+)
+
+// closingTime bounds the last word about an item whose work is over: long enough to sit
+// out an election several times over.
+const closingTime = time.Minute
+
+// settle ends a lease according to what the work function returned. A result is sent even if the
+// lease seems lost, because the board decides that.
+func (w *worker) settle(lease *Lease, done Done, err error) Attempt {
+	switch {
+	case err == nil:
+		return w.complete(lease, done)
+	case errors.Is(err, ErrStopWork):
+		w.stop(err)
+		return w.giveBack(lease, err)
+	case errors.Is(context.Cause(lease.Context()), ErrLost):
+		return lease.attemptWith(AttemptLost, err)
+	case w.working.Err() != nil:
+		return w.giveBack(lease, ErrAborted)
+	}
+	return w.fail(lease, err)
+}
+
+func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
+	return Attempt{Key: l.Key(), Number: l.Attempt(), Outcome: outcome, Err: err}
+}
+
+func (w *worker) complete(lease *Lease, done Done) Attempt {
+	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) {
+		return lease.Complete(ctx, done.Result, done.ResultsKey)
+	})
+	switch {
+	case err == nil:
+		return lease.attemptWith(AttemptDone, nil)
+	case lease.Context().Err() != nil || survivable(err):
+		return w.lookUp(lease, err)
+	case errors.Is(err, ErrLimitBoardBytes):
+		w.stop(err)
+		return w.giveBack(lease, err)
+	}
+	w.report(err)
+	return w.fail(lease, fmt.Errorf("the board refused the result: %w", err))
+}
+
+func (w *worker) fail(lease *Lease, cause error) Attempt {
+	var notParked error
+	if w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts {
+		notParked = w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return lease.Park(ctx, reason(cause)) })
+		if notParked == nil {
+			return lease.attemptWith(AttemptParked, cause)
+		}
+	}
+	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) {
+		return lease.Fail(ctx, reason(cause), w.retryAfter(lease))
+	})
+	if err != nil {
+		return w.lookUp(lease, err)
+	}
+	if w.record(lease).GetState() == boardpb.LeaseState_LEASE_STATE_PARKED { // by the namespace's max_attempts
+		return lease.attemptWith(AttemptParked, cause)
+	}
+	if errors.Is(notParked, ErrNotActive) {
+		err := &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: lease.Key(),
+			Message: fmt.Sprintf("%s has used up its attempts, and a worker cannot park it below feature level 2", lease.Key()),
+			Hint:    "set max_attempts on its namespace, or raise the cluster's feature level"}}
+		if w.opts.UntilEmpty { // the queue would never be empty
+			w.stop(err)
+		} else {
+			w.report(err)
+		}
+	}
+	return lease.attemptWith(AttemptFailed, cause)
+}
+
+func (w *worker) giveBack(lease *Lease, cause error) Attempt {
+	if err := w.insist(lease, lease.GiveBack); err != nil {
+		return w.lookUp(lease, err)
+	}
+	return lease.attemptWith(AttemptGivenBack, cause)
+}
+
+// insist repeats a command that ends a lease, while the lease lives and the refusal may pass.
+// Giving up earlier would throw finished work away.
+func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Result, error)) error {
+	for n := 0; ; n++ {
+		last := w.claiming.Err() != nil
+		ctx, cancel := w.callContext(closingTime)
+		res, err := send(ctx)
+		cancel()
+		if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK { // a hook can answer with a conflict
+			return errors.New(res.Message)
+		}
+		mayPass := survivable(err) || errors.Is(err, ErrLimitBoardBytes) && !w.opts.UntilEmpty
+		if !mayPass || last || lease.Context().Err() != nil {
+			return err
+		}
+		w.report(err)
+		if errors.Is(w.b.c.rest(w.claiming, backoff(n, 100*time.Millisecond, 5*time.Second)), ErrClosed) {
+			return err
+		}
+	}
+}
+
+// lookUp asks the board how a lease ended that the worker could not end. The work function may have
+// ended it itself, or a command may have been applied although its answer was lost.
+func (w *worker) lookUp(lease *Lease, err error) Attempt {
+	record := w.record(lease)
+	for _, p := range record.GetPrevious() {
+		if p.Generation != lease.Generation() {
+			continue
+		}
+		switch p.EndedBy {
+		case boardpb.EndedBy_ENDED_BY_COMPLETED:
+			return lease.attemptWith(AttemptDone, nil)
+		case boardpb.EndedBy_ENDED_BY_RELEASED:
+			return lease.attemptWith(AttemptGivenBack, nil)
+		case boardpb.EndedBy_ENDED_BY_FAILED:
+			if record.State == boardpb.LeaseState_LEASE_STATE_PARKED {
+				return lease.attemptWith(AttemptParked, errors.New(p.Reason))
+			}
+			return lease.attemptWith(AttemptFailed, errors.New(p.Reason))
+		}
+	}
+	w.report(err)
+	return lease.attemptWith(AttemptLost, err)
+}
+
+// record reads the board's record of a leased key. It returns nil if no answer comes soon.
+func (w *worker) record(lease *Lease) *boardpb.Lease {
+	ctx, cancel := context.WithTimeout(w.working, partingTime)
+	defer cancel()
+	got, _, _ := w.b.Get(ctx, lease.Key(), ReadOptions{})
+	return got.GetLease()
+}
+
+func (w *worker) retryAfter(lease *Lease) time.Duration {
+	if w.opts.RetryAfter > 0 {
+		return w.opts.RetryAfter
+	}
+	return lease.RetryAfter()
+}
+
+// maxReason is how many bytes of valid UTF-8 a failure may carry (SPEC 1.2).
+const maxReason = 512
+
+// reason fits an error into maxReason.
+func reason(err error) string {
+	s := strings.ToValidUTF8(strings.ReplaceAll(err.Error(), "\x00", ""), "")
+	if len(s) > maxReason {
+		s = strings.ToValidUTF8(s[:maxReason], "")
+	}
+	return s
+}

@@ -1,0 +1,69 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Input returns the value with which the item was posted, or nil if it was not posted. That is Value,
+// unless a checkpoint or an earlier result has replaced it. Input then reads the posted version, and
+// returns ErrCompacted if the board no longer has it. For an item that was posted below feature
+// level 2, the board does not know that version, and Input is Value.
+func (l *Lease) Input(ctx context.Context) ([]byte, error) {
+	version := l.claimed.GetPostedVersion()
+	if version == 0 {
+		if !l.claimed.GetValueGone() {
+			return l.value, nil
+		}
+		version = l.version // the answer had no room for the value
+	}
+	got, _, err := l.loop.b.History(ctx, l.Key(), 1, version+1, ReadOptions{})
+	if err != nil && !errors.Is(err, ErrCompacted) && !errors.Is(err, ErrNotFound) {
+		return nil, err
+	}
+	if entries := got.GetEntries(); len(entries) > 0 && entries[0].Version == version {
+		return entries[0].Value, nil
+	}
+	return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key(), Version: version,
+		Message: fmt.Sprintf("the board no longer has %s@%d, the item's input", l.Key(), version),
+		Hint:    "post the input again under a new key"}}
+}
+
+// Needs lists the items that this one needed, each with the reference of its result.
+func (l *Lease) Needs() []*boardpb.Need { return l.claimed.GetNeeds() }
+
+// Attempt is the number of this attempt, from 1. Unlike Attempts, it starts again when a done item
+// is reopened.
+func (l *Lease) Attempt() uint32 {
+	n := uint32(1)
+	for _, p := range l.previous {
+		if p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED {
+			return min(n, l.attempts)
+		}
+		if p.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
+			n++
+		}
+	}
+	return l.attempts
+}
+
+// Park fails the item and takes it out of the queue until an operator unparks it. The cluster must
+// be at feature level 2.
+func (l *Lease) Park(ctx context.Context, reason string) (*boardpb.Result, error) {
+	op := &boardpb.Fail{Key: l.Key(), Generation: l.Generation(), Reason: reason, Park: true}
+	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
+}
+
+// GiveBack releases the item without using up an attempt. Below feature level 2 every grant counts,
+// and GiveBack is Release.
+func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
+	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true}
+	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
+	if errors.Is(err, ErrNotActive) {
+		return l.Release(ctx)
+	}
+	return res, err
+}

@@ -1,0 +1,145 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// WorkProgress counts the attempts of one call of Board.Work by their outcome.
+type WorkProgress struct {
+	Done      uint64
+	Failed    uint64 // includes the attempts that parked their item
+	GivenBack uint64
+	Lost      uint64
+	Running   uint64
+	Elapsed   time.Duration
+	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
+	Queue *wirepb.QueueAnswer
+}
+
+// Left counts the items that can still succeed without an operator, including those that are held.
+func (p WorkProgress) Left() uint64 {
+	c := p.Queue.GetCounts()
+	return c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() - min(p.Queue.GetStuck(), c.GetBlocked())
+}
+
+// StuckError ends a Board.Work with UntilEmpty when only items remain that cannot succeed.
+type StuckError struct {
+	Pattern string
+	Parked  uint64           // items of the pattern that are parked
+	Stuck   uint64           // items of the pattern that need a parked item, directly or through others
+	Causes  []*boardpb.Lease // up to 10 of the parked items, with their reasons
+}
+
+func (e *StuckError) Error() string {
+	keys := make([]string, len(e.Causes))
+	for i, item := range e.Causes {
+		keys[i] = item.GetKey()
+	}
+	return fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d blocked by a parked item; fix and unpark %s",
+		e.Pattern, e.Parked, e.Stuck, strings.Join(keys, ", "))
+}
+
+func (w *worker) attemptBegan() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.progress.Running++
+}
+
+func (w *worker) attemptEnded(a Attempt) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.progress.Running--
+	switch a.Outcome {
+	case AttemptDone:
+		w.progress.Done++
+	case AttemptFailed, AttemptParked:
+		w.progress.Failed++
+	case AttemptGivenBack:
+		w.progress.GivenBack++
+	case AttemptLost:
+		w.progress.Lost++
+	}
+	if w.opts.OnItem != nil {
+		w.opts.OnItem(a)
+	}
+}
+
+// countEvery is how often the monitor counts the queue. No claim tells a worker that another worker
+// has finished the last item.
+const countEvery = 500 * time.Millisecond
+
+// monitor reports progress, and with UntilEmpty stops the worker when nothing is left.
+func (w *worker) monitor(ctx context.Context) {
+	select {
+	case <-w.started:
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil {
+		asked := time.Now()
+		queue, _, err := w.b.Queue(ctx, w.opts.Pattern, ReadOptions{})
+		took := time.Since(asked)
+		if ctx.Err() != nil {
+			return
+		}
+		progress := w.tellProgress(queue)
+		if survivable(err) {
+			w.report(err)
+		} else if w.opts.UntilEmpty {
+			w.stopIfEmpty(progress, err)
+		}
+		// Counting a long queue costs the leader time, so slow answers are asked for less often.
+		if w.b.c.rest(ctx, min(10*took, 2*time.Second)) != nil {
+			return
+		}
+		select {
+		case <-w.ranDry:
+		case <-time.After(countEvery):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// stopIfEmpty judges one count of the queue, or the error that came instead.
+func (w *worker) stopIfEmpty(p WorkProgress, err error) {
+	parked, stuck := p.Queue.GetCounts().GetParked(), p.Queue.GetStuck()
+	switch {
+	case errors.Is(err, ErrBadRequest): // a claim has accepted the pattern, so the node does not know the query
+		w.stop(&Error{cause: err, Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE,
+			Message: "the leader is too old to tell when a queue is empty",
+			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})
+	case err != nil:
+		w.stop(err)
+	case p.Left() > 0 || p.Running > 0:
+	case parked+stuck > 0:
+		w.stop(&StuckError{Pattern: w.opts.Pattern, Parked: parked, Stuck: stuck, Causes: p.Queue.GetParked()})
+	default:
+		w.stop(nil)
+	}
+}
+
+func (w *worker) tellProgress(queue *wirepb.QueueAnswer) WorkProgress {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.progress.Queue, w.progress.Elapsed = queue, time.Since(w.began)
+	if w.opts.OnProgress != nil {
+		w.opts.OnProgress(w.progress)
+	}
+	return w.progress
+}
+
+func (w *worker) finalProgress() {
+	if w.opts.OnProgress == nil {
+		return
+	}
+	ctx, cancel := w.callContext(partingTime)
+	defer cancel()
+	queue, _, _ := w.b.Queue(ctx, w.opts.Pattern, ReadOptions{}) // nil says that the board did not tell
+	w.tellProgress(queue)
+}

@@ -1,0 +1,251 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+// jobBoard is a board with the leased namespace jobs/*, on a cluster of its own.
+type jobBoard struct {
+	*client.Board
+	t       *testing.T
+	cluster *clustertest.Cluster
+	client  *client.Client
+}
+
+func jobSettings(maxAttempts uint32, maxBytes uint64) *boardpb.BoardSettings {
+	return &boardpb.BoardSettings{MaxBoardBytes: maxBytes,
+		Namespaces: []*boardpb.Namespace{{Pattern: "jobs/*", Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: maxAttempts}}}
+}
+
+func newJobBoard(t *testing.T, nodes int, level uint32, settings *boardpb.BoardSettings, items ...string) *jobBoard {
+	t.Helper()
+	cluster := clustertest.Start(t, clustertest.Options{Nodes: nodes, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }})
+	c := dial(t, cluster, "w1", cluster.Addrs()...)
+	res, err := c.CreateBoard(t.Context(), "jobs", settings)
+	ok(t, "create the board", res, err)
+	b := &jobBoard{Board: c.Board("jobs"), t: t, cluster: cluster, client: c}
+	for _, key := range items {
+		res, err := b.Post(t.Context(), key, []byte(`"input"`))
+		ok(t, "post", res, err)
+	}
+	return b
+}
+
+func (b *jobBoard) enqueue(item *boardpb.Item) {
+	b.t.Helper()
+	item.Value = []byte(`"input"`)
+	res, err := b.Enqueue(b.t.Context(), &boardpb.Enqueue{Items: []*boardpb.Item{item}})
+	ok(b.t, "enqueue", res, err)
+}
+
+// work runs a worker for ten minutes at most, and checks its attempts, each as "KEY NUMBER OUTCOME".
+func (b *jobBoard) work(opts client.WorkOptions, fn func(context.Context, *client.Lease) (client.Done, error), want ...string) error {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Minute)
+	defer cancel()
+	var got []string
+	opts.Pattern = "jobs/*"
+	opts.OnItem = func(a client.Attempt) { got = append(got, fmt.Sprint(a.Key, " ", a.Number, " ", a.Outcome)) }
+	err := b.Work(ctx, opts, fn)
+	if opts.UntilEmpty && ctx.Err() != nil {
+		b.t.Error("the worker did not end by itself")
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		b.t.Errorf("attempts %q, want %q", got, want)
+	}
+	return err
+}
+
+func (b *jobBoard) wantError(got, want error) {
+	b.t.Helper()
+	if !errors.Is(got, want) {
+		b.t.Errorf("Work returned %v, want %v", got, want)
+	}
+}
+
+func succeeds(context.Context, *client.Lease) (client.Done, error) {
+	return client.Done{Result: []byte(`"result"`)}, nil
+}
+
+func alwaysFails(context.Context, *client.Lease) (client.Done, error) {
+	return client.Done{}, errors.New("no such file")
+}
+
+func TestWorkFillsAllSlotsAfterAWaitAndSurvivesTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 3, 2, jobSettings(0, 0))
+		const slots = 2 * state.MaxWaits
+		var want []string
+		for i := range slots {
+			b.enqueue(&boardpb.Item{Key: fmt.Sprintf("jobs/%02d", i), DelayMs: 5000})
+			want = append(want, fmt.Sprintf("jobs/%02d 1 done", i))
+		}
+		var last client.WorkProgress
+		var most uint64
+		opts := client.WorkOptions{Concurrency: slots, UntilEmpty: true, Duration: 15 * time.Second, Loop: client.LoopOptions{Nonce: "n"},
+			OnProgress: func(p client.WorkProgress) { last, most = p, max(most, p.Running) }}
+		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			time.Sleep(20 * time.Second)
+			if l.Key() == "jobs/00" {
+				b.cluster.Kill(b.cluster.Leader())
+			}
+			return succeeds(ctx, l)
+		}, want...), nil)
+		if most != slots || last.Done != slots || last.Queue.GetCounts().GetDone() != slots || last.Left() != 0 {
+			t.Errorf("at most %d ran at once, and the last progress is %+v", most, last)
+		}
+	})
+}
+
+func TestWorkUntilEmptyWaitsForWhatOthersHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/last")
+		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
+		other, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		for i, key := range []string{"jobs/a", "jobs/last"} {
+			lease := claim(t, t.Context(), other, key, time.Hour)
+			time.AfterFunc(time.Duration(i+1)*20*time.Second, func() {
+				if _, err := lease.Complete(t.Context(), []byte("1"), ""); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if needs := l.Needs(); len(needs) != 1 || needs[0].ResultRef != "jobs/a@2" {
+				t.Errorf("needs: %v", needs)
+			}
+			return succeeds(ctx, l)
+		}, "jobs/b 1 done"), nil)
+		if took := time.Since(began); took < 40*time.Second || took > 42*time.Second {
+			t.Errorf("Work ended after %v of virtual time, and the last item after 40s", took)
+		}
+	})
+}
+
+func TestWorkUntilEmptyNamesWhatCannotSucceed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		b.enqueue(&boardpb.Item{Key: "jobs/b", Needs: []string{"jobs/a"}})
+		b.enqueue(&boardpb.Item{Key: "jobs/c", Needs: []string{"jobs/b"}})
+		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 2}, alwaysFails, "jobs/a 1 failed", "jobs/a 2 parked")
+		var stuck *client.StuckError
+		if !errors.As(err, &stuck) || stuck.Parked != 1 || stuck.Stuck != 2 || !strings.Contains(err.Error(), "unpark jobs/a") {
+			t.Errorf("Work returned %v", err)
+		}
+	})
+}
+
+func TestWorkAtLevelOneParksOnlyByTheNamespace(t *testing.T) {
+	opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 1, jobSettings(0, 0), "jobs/a")
+		b.wantError(b.work(opts, alwaysFails, "jobs/a 1 failed"), client.ErrNotActive)
+		res, err := b.client.SetBoard(t.Context(), "jobs", jobSettings(2, 0), 1)
+		ok(t, "set max_attempts", res, err)
+		var stuck *client.StuckError
+		if err := b.work(opts, alwaysFails, "jobs/a 2 parked"); !errors.As(err, &stuck) {
+			t.Errorf("Work returned %v", err)
+		}
+	})
+}
+
+func TestWorkThatStopsEarlyUsesUpNoAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(1, 0), "jobs/a")
+		abort := make(chan struct{})
+		b.wantError(b.work(client.WorkOptions{Abort: abort, Duration: 3 * time.Second}, func(ctx context.Context, _ *client.Lease) (client.Done, error) {
+			close(abort)
+			<-ctx.Done()
+			b.wantError(context.Cause(ctx), client.ErrAborted)
+			time.Sleep(30 * time.Second) // the lease must last while the work winds up
+			return client.Done{}, ctx.Err()
+		}, "jobs/a 1 given back"), nil)
+		b.wantError(b.work(client.WorkOptions{}, func(context.Context, *client.Lease) (client.Done, error) {
+			return client.Done{}, fmt.Errorf("%w: the disk is full", client.ErrStopWork)
+		}, "jobs/a 1 given back"), client.ErrStopWork)
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, succeeds, "jobs/a 1 done"), nil)
+	})
+}
+
+func TestWorkOnAFullBoardBlamesNoItem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(1, 16<<10), "jobs/a")
+		large := func(context.Context, *client.Lease) (client.Done, error) {
+			return client.Done{Result: fmt.Appendf(nil, "%q", strings.Repeat("x", 60_000))}, nil
+		}
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, large, "jobs/a 1 given back"), client.ErrLimitBoardBytes)
+		time.AfterFunc(2*time.Minute, func() {
+			if _, err := b.client.SetBoard(t.Context(), "jobs", jobSettings(1, 0), 1); err != nil {
+				t.Error(err)
+			}
+		})
+		b.wantError(b.work(client.WorkOptions{}, large, "jobs/a 1 done"), nil)
+	})
+}
+
+func TestWorkOutlivesTheLimitOfIdempotencyKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 1, jobSettings(0, 0))
+		var writers sync.WaitGroup
+		for i := range 100 {
+			writers.Go(func() {
+				for n := range state.IdemPerPrincipal / 100 { // a refusal uses up a key too
+					_, _ = b.Post(client.WithIdempotencyKey(t.Context(), fmt.Sprint(i, "-", n)), "elsewhere/a", []byte("1"))
+				}
+			})
+		}
+		writers.Wait()
+		if _, err := b.Post(t.Context(), "jobs/a", []byte("1")); !errors.Is(err, client.ErrLimitKeys) {
+			t.Fatalf("the limit is not reached: %v", err)
+		}
+		producer := dial(t, b.cluster, "producer", b.cluster.Addrs()...).Board("jobs")
+		time.AfterFunc(10*time.Second, func() {
+			if _, err := producer.Post(t.Context(), "jobs/a", []byte("1")); err != nil {
+				t.Error(err)
+			}
+		})
+		abort := make(chan struct{})
+		time.AfterFunc(20*time.Second, func() { close(abort) })
+		b.wantError(b.work(client.WorkOptions{Abort: abort}, succeeds, "jobs/a 1 done"), nil)
+	})
+}
+
+func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			input, err := l.Input(ctx)
+			if l.Attempt() == 3 {
+				b.wantError(err, client.ErrCompacted)
+				return succeeds(ctx, l)
+			}
+			if err != nil || string(input) != `"input"` {
+				t.Errorf("attempt %d has the input %s, %v", l.Attempt(), input, err)
+			}
+			for range state.DefaultHistoryVersions * 2 / 3 {
+				res, err := l.Set(ctx, []byte(`"checkpoint"`), client.SetOptions{})
+				ok(t, "checkpoint", res, err)
+			}
+			return alwaysFails(ctx, l)
+		}, "jobs/a 1 failed", "jobs/a 2 failed", "jobs/a 3 done"), nil)
+	})
+}

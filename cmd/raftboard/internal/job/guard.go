@@ -1,0 +1,72 @@
+package job
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strconv"
+	"syscall"
+)
+
+// GuardArg is the only argument of a guard process. A program that gets it must call RunGuard.
+const GuardArg = "__guard"
+
+// Guard is a process that kills the running commands when this process dies. The kernel's
+// parent-death signal is not enough: it exists only on Linux, and it would end a shell script but not
+// the program that the script waits for.
+type Guard struct {
+	cmd  *exec.Cmd
+	pipe io.WriteCloser
+}
+
+// StartGuard starts this program again as a guard.
+func StartGuard() (*Guard, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(self, GuardArg)
+	cmd.Args[0] = os.Args[0]
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it must survive a kill of our process group
+	pipe, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	return &Guard{cmd: cmd, pipe: pipe}, nil
+}
+
+// watch registers a process group until the returned function is called.
+func (g *Guard) watch(group int) (forget func()) {
+	// Short writes to a pipe are atomic. They fail only if somebody killed the guard, which Close reports.
+	_, _ = fmt.Fprintln(g.pipe, group)
+	return func() { _, _ = fmt.Fprintln(g.pipe, -group) }
+}
+
+// Close ends the guard.
+func (g *Guard) Close() error { return errors.Join(g.pipe.Close(), g.cmd.Wait()) }
+
+// RunGuard is the guard process. A line N registers process group N, and a line -N forgets it. The
+// kernel closes the input when the worker dies, and the groups that are still registered are killed.
+func RunGuard(input io.Reader) {
+	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // a service manager sends these to every process
+	groups := map[int]bool{}
+	for lines := bufio.NewScanner(input); lines.Scan(); {
+		switch n, err := strconv.ParseInt(lines.Text(), 10, 32); {
+		case err != nil:
+		case n > 1: // kill(2) reads 0 and -1 as far more than one command
+			groups[int(n)] = true
+		default:
+			delete(groups, int(-n))
+		}
+	}
+	for group := range groups {
+		signalGroup(group, syscall.SIGKILL)
+	}
+}

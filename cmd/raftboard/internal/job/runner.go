@@ -1,0 +1,142 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+)
+
+// ErrNotStarted marks a command that did not run at all, which is not the item's fault.
+var ErrNotStarted = errors.New("the command did not start")
+
+// flushTime is how long background processes may keep a command's output open after it has ended. A
+// filter such as `exec > >(tee log)` needs a moment; a daemon would keep it open for ever.
+const flushTime = 2 * time.Second
+
+// Runner runs one command for many items. It is safe for concurrent use.
+type Runner struct {
+	Argv  []string
+	Text  bool // the output is text even if it looks like JSON
+	Guard *Guard
+}
+
+// Run gives the command an item's value on its standard input, and returns the result that its
+// standard output makes. It passes each line of the standard error to log. No process of the
+// command's group survives the call.
+func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(line string)) ([]byte, error) {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	stdout, stderr := &output{overflow: stop}, &errorLog{log: log}
+	err := r.execute(ctx, inputOf(value), env, stdout, stderr)
+	stderr.flush()
+	var exit *ExitError
+	if errors.As(err, &exit) {
+		exit.Stderr = stderr.tail
+	}
+	switch {
+	case stdout.tooLarge:
+		return nil, errTooLarge
+	case err != nil:
+		return nil, err
+	}
+	return resultOf(stdout.data, r.Text)
+}
+
+// execute copies the output itself, because exec.Cmd either waits for every process that holds a
+// pipe or, with WaitDelay, drops what it has not read yet.
+func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {
+	cmd := exec.Command(r.Argv[0], r.Argv[1:]...)
+	cmd.Env = env
+	// Without a controlling terminal, a password prompt fails instead of suspending the command for ever.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	outPipe, err := copyTo(stdout)
+	if err != nil {
+		return notStarted(err)
+	}
+	defer outPipe.close()
+	errPipe, err := copyTo(stderr)
+	if err != nil {
+		return notStarted(err)
+	}
+	defer errPipe.close()
+	cmd.Stdout, cmd.Stderr = outPipe.w, errPipe.w
+	stdin, err := cmd.StdinPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return notStarted(err)
+	}
+	defer r.Guard.watch(cmd.Process.Pid)()
+	defer signalGroup(cmd.Process.Pid, syscall.SIGKILL)
+	go func() { // A command need not read its input. Wait closes the pipe, which ends this write.
+		_, _ = stdin.Write(input)
+		_ = stdin.Close()
+	}()
+	err = Wait(ctx, cmd)
+	deadline := time.Now().Add(flushTime)
+	outOpen, errOpen := outPipe.finish(deadline), errPipe.finish(deadline)
+	if err == nil && (outOpen || errOpen) {
+		_, err = io.WriteString(stderr, "\nwarning: the command ended without waiting for its background processes; their later output is ignored\n")
+	}
+	return err
+}
+
+func notStarted(err error) error {
+	if errors.Is(err, syscall.ENOEXEC) || errors.Is(err, syscall.ENOENT) {
+		return fmt.Errorf("%w: %w (a script needs a #! line that names an installed interpreter)", ErrNotStarted, err)
+	}
+	return fmt.Errorf("%w: %w", ErrNotStarted, err)
+}
+
+// pipe carries one output of a command to a writer.
+type pipe struct {
+	r, w   *os.File
+	to     io.Writer
+	copied chan error
+}
+
+func copyTo(to io.Writer) (*pipe, error) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	p := &pipe{r: r, w: w, to: to, copied: make(chan error, 1)}
+	go func() {
+		_, err := io.Copy(to, r)
+		p.copied <- err
+	}()
+	return p, nil
+}
+
+// largestPipe is the most that a pipe can hold.
+const largestPipe = 1 << 20
+
+// finish waits for the end of the output, and tells whether a process kept it open past the deadline.
+func (p *pipe) finish(deadline time.Time) (keptOpen bool) {
+	_ = p.w.Close()
+	_ = p.r.SetReadDeadline(deadline)
+	if err := <-p.copied; !errors.Is(err, os.ErrDeadlineExceeded) {
+		return false
+	}
+	// If this process was slow, the command's own output is still in the pipe. These reads do not block.
+	raw, err := p.r.SyscallConn()
+	if err != nil {
+		return true
+	}
+	_ = raw.Control(func(fd uintptr) {
+		rest := make([]byte, largestPipe)
+		n, _ := syscall.Read(int(fd), rest)
+		_, _ = p.to.Write(rest[:max(n, 0)])
+		n, _ = syscall.Read(int(fd), rest)
+		keptOpen = n != 0
+	})
+	return keptOpen
+}
+
+func (p *pipe) close() { _, _ = p.w.Close(), p.r.Close() }

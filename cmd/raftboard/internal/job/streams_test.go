@@ -1,0 +1,80 @@
+package job
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"raftboard/fsm/state"
+)
+
+func TestAnItemArrivesAsTextOrAsOneLineOfJSON(t *testing.T) {
+	for value, want := range map[string]string{
+		`"a \"b\" \u00e9"`: "a \"b\" é\n", ` "007"`: "007\n", `"a\nb\n"`: "a\nb\n", `""`: "\n", "null": "null\n", "": "",
+		"{\n  \"n\": 1.50, \"s\": \"<a>\"\n}": `{"n":1.50,"s":"<a>"}` + "\n",
+	} {
+		if got := string(inputOf([]byte(value))); got != want {
+			t.Errorf("%q arrives as %q, want %q", value, got, want)
+		}
+	}
+}
+
+func TestOutputIsJSONOnlyIfTheBoardAcceptsIt(t *testing.T) {
+	for stdout, want := range map[string]string{
+		"": "", "\n": `""`, " {\"a\": 1}\n": `{"a": 1}`, "\ufeff[1]\r\n": "[1]", "42\n": "42", "007\n": `"007"`,
+		" text \r\n": `" text "`, "1\n2\n\n": `"1\n2\n"`, `{"a":1,"a":2}`: `"{\"a\":1,\"a\":2}"`,
+	} {
+		if got, err := resultOf([]byte(stdout), false); err != nil || string(got) != want {
+			t.Errorf("%q becomes %q, %v; want %q", stdout, got, err, want)
+		}
+	}
+	for stdout, want := range map[string]error{"\xff": errNotText, "a\x00": errNotText, strings.Repeat(`"`, state.MaxValueBytes/2): errTooLarge} {
+		if _, err := resultOf([]byte(stdout), false); !errors.Is(err, want) {
+			t.Errorf("%.10q gives %v, want %v", stdout, err, want)
+		}
+	}
+}
+
+func TestTheReasonIsTheEndOfStderrAndSafeToShow(t *testing.T) {
+	var logged strings.Builder
+	e := &errorLog{log: func(line string) {
+		if len(line) > longestLine+utf8.UTFMax {
+			t.Errorf("a line has %d bytes", len(line))
+		}
+		logged.WriteString(line)
+	}}
+	long := strings.Repeat("€", 10*longestLine)
+	if _, err := e.Write([]byte(long + "\r\n\x1b[31merror\x1b[0m: \a\x00\xff")); err != nil {
+		t.Fatal(err)
+	}
+	e.flush()
+	const last = `error: \u0007\u0000\xff`
+	if logged.String() != long+last {
+		t.Error("the log lost or changed text")
+	}
+	if len(e.tail) > reasonBytes || !utf8.ValidString(e.tail) || !strings.HasPrefix(e.tail, "…€") || !strings.HasSuffix(e.tail, "€ | "+last) {
+		t.Errorf("the reason is %q", e.tail)
+	}
+}
+
+func TestOutputThatIsStillInThePipeAtTheDeadlineIsKept(t *testing.T) {
+	var got bytes.Buffer
+	p, err := copyTo(&got)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.close()
+	past := time.Unix(1, 0)
+	if err := p.r.SetReadDeadline(past); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.w.WriteString("the end"); err != nil {
+		t.Fatal(err)
+	}
+	if keptOpen := p.finish(past); keptOpen || got.String() != "the end" {
+		t.Errorf("read %q, kept open: %v", got.String(), keptOpen)
+	}
+}

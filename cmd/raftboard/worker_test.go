@@ -1,0 +1,303 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"raftboard/client"
+	"raftboard/deploy/localcluster"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+var hashDir = flag.String("hash-dir", "", "the directory whose files the workers hash (default: 60 generated files)")
+
+// commandLine runs raftboard processes against one cluster.
+type commandLine struct {
+	*testing.T
+	endpoints string
+}
+
+func onOneNode(t *testing.T, flags ...string) commandLine {
+	t.Helper()
+	_, addr := launchNode(t, flags...)
+	c := commandLine{t, addr}
+	c.run("node", "settings", "grace=1ms") // a new leader would let nothing expire for 10 s
+	return c
+}
+
+func (c commandLine) check(err error) {
+	c.Helper()
+	if err != nil {
+		c.Fatal(err)
+	}
+}
+
+func (c commandLine) run(args ...string) string {
+	c.Helper()
+	stdout, stderr, status := raftboard(c, os.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + c.endpoints}, args...)
+	if status != 0 {
+		c.Fatalf("%v: exit status %d, %s", args, status, stderr)
+	}
+	return strings.TrimSpace(stdout)
+}
+
+func (c commandLine) start(args ...string) *background {
+	c.Helper()
+	return launchWith(c, []string{"RAFTBOARD_ENDPOINTS=" + c.endpoints}, args...)
+}
+
+func (c commandLine) prints(want string, args ...string) {
+	c.Helper()
+	if got := c.run(args...); !strings.Contains(got, want) {
+		c.Fatalf("%v does not print %q: %s", args, want, got)
+	}
+}
+
+func (c commandLine) endsWith(want int, process *background) {
+	c.Helper()
+	if got := process.ends(); got != want {
+		c.Fatalf("%v: exit status %d, want %d", process.cmd.Args, got, want)
+	}
+}
+
+// awaitLine waits until n claims stand in the line for a key.
+func (c commandLine) awaitLine(key string, n int) {
+	c.Helper()
+	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+	defer cancel()
+	for strings.Count(c.run("why", key), " in the line") != n {
+		c.check(pause(ctx, 250*time.Millisecond))
+	}
+}
+
+func (c commandLine) fifo() string {
+	path := filepath.Join(c.TempDir(), "fifo")
+	c.check(syscall.Mkfifo(path, 0o600))
+	return path
+}
+
+// signalGroup sends a signal as a terminal does.
+func (c commandLine) signalGroup(process *background, s syscall.Signal) {
+	c.Helper()
+	c.check(syscall.Kill(-process.cmd.Process.Pid, s))
+}
+
+func (c commandLine) board() *client.Board {
+	conn, err := client.Dial(client.Config{Endpoints: []string{c.endpoints}, As: "worker-1"})
+	c.check(err)
+	c.Cleanup(func() { c.check(conn.Close()) })
+	return conn.Board("default")
+}
+
+func TestWorkDrainsAtTheFirstCtrlC(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	c.run("post", "claims/a", "1")
+	c.run("post", "claims/b", "1")
+	gate := c.fifo()
+	worker := c.start("work", "claims/*", "--", "sh", "-c", `echo began >&2; cat "$0"`, gate)
+	worker.says("began")
+	c.signalGroup(worker, syscall.SIGINT)
+	worker.says("draining")
+	c.check(os.WriteFile(gate, []byte("finished"), 0o600))
+	c.endsWith(0, worker)
+	c.prints(`"finished"`, "get", "claims/a", "--raw")
+	c.prints(`"attempts":0`, "get", "claims/b", "-o", "json")
+}
+
+func TestWorkLeavesNoProcessBehind(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	c.run("post", "claims/a", "1")
+	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL} {
+		// A grandchild holds the FIFO open for as long as it lives.
+		path := c.fifo()
+		alive, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+		c.check(err)
+		worker := c.start("work", "claims/*", "--", "sh", "-c", `read -r item; exec 3>"$0"; sleep 120 & echo "attempt $RAFTBOARD_ATTEMPT" >&2; wait`, path)
+		worker.says("] attempt 1")
+		c.signalGroup(worker, s)
+		if s != syscall.SIGKILL {
+			worker.says("draining")
+			c.check(pause(t.Context(), 2*sameSignal)) // any sooner, it counts as the same signal
+			c.signalGroup(worker, s)
+			worker.says("given back claims/a")
+			c.endsWith(130, worker)
+		}
+		c.check(alive.SetReadDeadline(time.Now().Add(30 * time.Second)))
+		if _, err := io.ReadAll(alive); err != nil {
+			t.Errorf("the grandchild outlived %v: %v", s, err)
+		}
+		c.check(alive.Close())
+	}
+}
+
+func TestWorkPassesOnMorePrerequisitesThanAVariableHolds(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	b, last := c.board(), &boardpb.Item{Key: "claims/last", Value: []byte("1")}
+	for range 4 {
+		op := &boardpb.Enqueue{}
+		for range 256 {
+			key := fmt.Sprintf("claims/n%063d", len(last.Needs))
+			op.Items, last.Needs = append(op.Items, &boardpb.Item{Key: key, Value: []byte("1")}), append(last.Needs, key)
+		}
+		_, err := b.Enqueue(t.Context(), op)
+		c.check(err)
+	}
+	_, err := b.Enqueue(t.Context(), &boardpb.Enqueue{Items: []*boardpb.Item{last}})
+	c.check(err)
+	c.check(b.Work(t.Context(), client.WorkOptions{Pattern: "claims/n*", Concurrency: 32, UntilEmpty: true},
+		func(context.Context, *client.Lease) (client.Done, error) {
+			return client.Done{Result: []byte("2")}, nil
+		}))
+	c.prints("1024", "run", "--next", "claims/*", "--", "sh", "-c", `grep -c '@2$' "$RAFTBOARD_NEEDS_FILE"`)
+}
+
+func TestAKilledWaiterHoldsNobodyUp(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	holder, named := c.run("loop", "open", "--ttl", "1h", "-o", "name"), c.run("loop", "open", "--ttl", "1h", "-o", "name")
+	c.run("post", "claims/d", "1")
+	c.run("claim", "claims/a", "claims/b", "claims/c", "claims/d", "--ttl", "1h", "--loop", holder)
+	wait := func(verb string, args ...string) *background {
+		return c.start(append([]string{verb, "--ttl", "1h", "--wait", "1m"}, args...)...)
+	}
+	killed := []*background{wait("claim", "claims/a"), wait("run", "--claim", "claims/a", "--", "true"), wait("claim", "claims/b", "--loop", named)}
+	suspended, healthy := wait("claim", "claims/a"), wait("claim", "claims/c", "claims/d")
+	c.awaitLine("claims/a", 3)
+	c.awaitLine("claims/b", 1)
+	c.awaitLine("claims/c", 1)
+	for _, process := range killed {
+		process.signal(syscall.SIGKILL)
+		process.ends()
+	}
+	suspended.signal(syscall.SIGSTOP)
+	for _, key := range []string{"claims/c", "claims/d", "claims/b"} {
+		c.run("release", key, "--gen", "1", "--loop", holder)
+	}
+	c.endsWith(0, healthy)
+
+	// The waiter under a long loop was granted generation 2, and never confirmed it.
+	c.prints("generation 3 ", "claim", "claims/b", "--wait", "1m")
+	c.awaitLine("claims/a", 0)
+	suspended.signal(syscall.SIGCONT)
+	c.awaitLine("claims/a", 1)
+	c.run("release", "claims/a", "--gen", "1", "--loop", holder)
+	c.endsWith(0, suspended)
+
+	// The confirmed grant is older than the one that lapsed. It lives on, in a long loop.
+	loop := c.run("get", "claims/d", "-o", "template={{.lease.loop}}")
+	c.run("complete", "claims/d", "--gen", "2", "--loop", loop)
+	status, _, err := c.board().LoopStatus(t.Context(), loop, client.ReadOptions{})
+	c.check(err)
+	if got := status.GetLoop().GetTtlMs(); got != (2 * time.Hour).Milliseconds() {
+		t.Errorf("the holder's loop has a ttl of %d ms", got)
+	}
+}
+
+func TestWorkersAtLevelOneSearchTheWholeQueue(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t, "--max-feature-level", "1")
+	b := c.board()
+	for n := 0; n <= state.ClaimScan; {
+		var ops []*boardpb.TxnOp
+		for ; len(ops) < state.MaxTxn; n++ {
+			ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: &boardpb.Set{Key: fmt.Sprint("claims/cpu-", n), Value: []byte("1")}}})
+		}
+		_, err := b.Txn(t.Context(), nil, ops)
+		c.check(err)
+	}
+	waiter := c.start("run", "--next", "claims/gpu-*", "--wait", "1m", "--", "true")
+	c.awaitLine("claims/gpu-1", 1)
+	c.run("post", "claims/gpu-1", "1")
+	c.endsWith(0, waiter)
+	c.run("post", "claims/gpu-2", "1")
+	c.prints("done 1 ", "work", "claims/gpu-*", "--until-empty", "--", "true")
+	c.run("post", "claims/gpu-3", "1")
+	c.prints("claimed claims/gpu-3", "claim", "--next", "claims/gpu-*")
+}
+
+func TestWorkersHashEveryFileThoughTheLeaderAndOneOfThemAreKilled(t *testing.T) {
+	t.Parallel()
+	c := commandLine{T: t}
+	binary, err := exec.LookPath("raftboard")
+	c.check(err)
+	cluster, err := localcluster.Start(t.Context(), localcluster.Options{Binary: binary, Dir: t.TempDir(), Nodes: 3, As: "test", Say: func(string, string) {}})
+	t.Cleanup(cluster.Close)
+	c.check(err)
+	c.endpoints = strings.Join(cluster.Endpoints(0), ",")
+	c.run("node", "settings", "grace=2s")
+
+	dir := *hashDir
+	if dir == "" {
+		dir = t.TempDir()
+		for i := range 60 {
+			c.check(os.WriteFile(filepath.Join(dir, fmt.Sprintf("file %d é.txt", i)), fmt.Append(nil, i), 0o600))
+		}
+	}
+	var list []byte
+	want := map[string]int{}
+	c.check(filepath.WalkDir(fromRoot(dir)+"/", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		data, err := os.ReadFile(path)
+		want[fmt.Sprintf("%x  %s", sha256.Sum256(data), path)] = 1
+		list = fmt.Appendln(list, path)
+		return err
+	}))
+	listFile := filepath.Join(t.TempDir(), "files.txt")
+	c.check(os.WriteFile(listFile, list, 0o600))
+	c.run("post", "--from", listFile, "--key", "claims/{@hash}")
+
+	// Each worker stalls after a few files until the gate opens, so both hold items when the kills come.
+	gate := filepath.Join(t.TempDir(), "gate")
+	const script = `read -r path
+		until [ -e "$0" ] || [ $(echo >>count; wc -l <count) -le 10 ]; do echo stalled >&2; sleep 0.2; done
+		sha256sum "$path"`
+	start := func(name string) *background {
+		worker := c.start("work", "claims/*", "-j", "4", "--until-empty", "--ttl", "5s", "--as", name, "--", "sh", "-c", script, gate)
+		worker.says("stalled")
+		return worker
+	}
+	victim, survivor := start("victim"), start("survivor")
+	victim.signal(syscall.SIGKILL)
+	c.check(os.WriteFile(gate, nil, 0o600))
+	_, err = cluster.KillLeader(t.Context())
+	c.check(err)
+	c.endsWith(0, survivor)
+
+	got, retried := map[string]int{}, 0
+	for line := range strings.Lines(c.run("results", "claims/*", "-o", "jsonl")) {
+		var row struct {
+			Result   string
+			Attempts int
+		}
+		c.check(json.Unmarshal([]byte(line), &row))
+		got[row.Result]++
+		retried += row.Attempts - 1
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("the results differ (-want +got):\n%s", diff)
+	}
+	if retried <= 0 {
+		t.Error("the survivor took over none of the victim's items")
+	}
+	t.Logf("%d files, %d attempts repeated", len(want), retried)
+}
