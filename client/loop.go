@@ -23,6 +23,8 @@ type Loop struct {
 	win      *window
 	care     care // of the keeper
 
+	disowning sync.WaitGroup // waiting claims whose callers left, until their grants are given back
+
 	mu     sync.Mutex
 	leases map[*Lease]bool
 	locks  map[string]uint64   // generations of the locks of phases that callers were given

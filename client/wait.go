@@ -66,7 +66,10 @@ func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, e
 		ans, err = l.b.resubmit(ctx, cmd)
 	}
 	if err != nil {
-		l.c.start(func() { defer release(); l.disown(cmd) })
+		l.disowning.Add(1)
+		if !l.c.start(func() { defer l.disowning.Done(); defer release(); l.disown(cmd) }) {
+			l.disowning.Done()
+		}
 		return ans, err
 	}
 	release()
