@@ -275,6 +275,15 @@ func (w *worker) close(loop *Loop) {
 	}
 	ctx, cancel := w.callContext(w.b.c.cfg.Timeout)
 	defer cancel()
+	// An interrupted wait may have been granted an item. Closing the loop before that item has been
+	// given back would cost it an attempt.
+	givenBack := make(chan struct{})
+	go func() { loop.disowning.Wait(); close(givenBack) }()
+	select {
+	case <-givenBack:
+	case <-time.After(partingTime):
+	case <-ctx.Done():
+	}
 	if err := loop.Close(ctx); err != nil {
 		w.report(err)
 	}

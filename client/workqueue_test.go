@@ -249,3 +249,19 @@ func TestWorkNeverTakesACheckpointForTheInput(t *testing.T) {
 		}, "jobs/a 1 failed", "jobs/a 2 failed", "jobs/a 3 done"), nil)
 	})
 }
+
+// An item that one slot gives back races with the cancellation of another slot's wait.
+func TestWorkRefundsAnItemThatReachesItsOwnIdleSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+		for range 10 {
+			b.wantError(b.Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", Concurrency: 2}, func(_ context.Context, l *client.Lease) (client.Done, error) {
+				if l.Attempt() != 1 {
+					t.Errorf("this is attempt %d", l.Attempt())
+				}
+				time.Sleep(time.Second)
+				return client.Done{}, client.ErrStopWork
+			}), client.ErrStopWork)
+		}
+	})
+}

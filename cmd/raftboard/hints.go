@@ -55,6 +55,9 @@ func hintOf(r *boardpb.Result) string {
 	case boardpb.Code_CODE_UNDECLARED_NAMESPACE:
 		return undeclaredHint(key)
 	case boardpb.Code_CODE_WRONG_STATE:
+		if r.GetField() == "full" || state.CheckKey(key) != "" { // why cannot explain these, and the node's hint can
+			return ""
+		}
 		return fmt.Sprintf("raftboard why %s shows its state", key)
 	case boardpb.Code_CODE_NO_LEASE:
 		if r.GetYourGeneration() == 0 {
