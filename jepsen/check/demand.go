@@ -20,6 +20,7 @@ func Demanded(run history.Run) Demand {
 		}
 	case "append":
 		d.Kinds = []history.Kind{history.Append, history.Dump}
+		d.States = []State{LongOwnedList}
 	case "txn":
 		d.Kinds = []history.Kind{history.Txn, history.Dump}
 		d.States = []State{Conflicted}
@@ -41,7 +42,7 @@ func Demanded(run history.Run) Demand {
 		}
 	case "work":
 		d.Kinds = []history.Kind{history.Post, history.ClaimNext, history.Partial, history.Complete}
-		d.States = append([]State{Renewed}, workStates(run, 80)...)
+		d.States = append([]State{Renewed, BehindBacklog}, workStates(run, 80)...)
 	case "retry":
 		d.Kinds = []history.Kind{history.Append, history.Set, history.LoopClose}
 		d.States = []State{Resent, Conflicted, Abandoned, BodyReused, AfterEnd}

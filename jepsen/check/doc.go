@@ -19,6 +19,7 @@
 //	Leases     a second, naive account of who held what when (L1 to L5, L7, Q2)
 //	Holders    leases in real time, and by what their holders believed (L2, L5 to L9)
 //	Work       posted items are done once and nothing is lost (Q1, Q3 to Q6)
+//	Claims     claims get what a plain model of the queue says is claimable (Q8 to Q10)
 //	Outside    what guards itself by generations alone took no older one (Q2, L1)
 //	Operations members came and went, and nothing was lost (B1 to B4)
 //	Authors    who wrote what, and that claiming otherwise changes nothing (I1, I2)

@@ -125,7 +125,10 @@ func newExpected(board string, a *Order, windows []*Window) *expected {
 			continue
 		}
 		x.byRev[r.Result.Rev] = append(x.byRev[r.Result.Rev], r)
-		x.last = max(x.last, r.Result.Rev)
+		x.head = max(x.head, r.Result.Rev)
+		if r.Command.GetReceipts() == nil { // those of the final reads may come after the watchers have stopped
+			x.last = max(x.last, r.Result.Rev)
+		}
 		if !r.OK() {
 			continue
 		}
@@ -134,7 +137,6 @@ func newExpected(board string, a *Order, windows []*Window) *expected {
 		}
 		x.must = append(x.must, leaves(r)...)
 	}
-	x.head = x.last
 	for _, w := range windows {
 		if w.Board == board && w.Cause == causeExpired {
 			x.expired[leaseName{w.Key, w.Generation}] = w.To
@@ -164,6 +166,12 @@ func leaves(r *history.Applied) []must {
 		var all []must
 		for _, one := range r.Result.Results {
 			all = append(all, leavesOne(r, o, one)...)
+		}
+		return all
+	case *boardpb.Command_Enqueue: // workloads never skip existing items, so each one is posted
+		var all []must
+		for _, item := range o.Enqueue.Items {
+			all = append(all, must{by: r, kinds: []boardpb.Kind{boardpb.Kind_KIND_POST}, key: item.Key})
 		}
 		return all
 	case *boardpb.Command_LoopOpen:

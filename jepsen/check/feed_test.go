@@ -71,3 +71,11 @@ func TestTheFeedCheckerJudgesHandWrittenFeeds(t *testing.T) {
 		})
 	}
 }
+
+func TestAWatcherMayStopBeforeTheReceiptsOfTheFinalReads(t *testing.T) {
+	b, log := fed()
+	b.do("", 0, &boardpb.Command{Op: &boardpb.Command_Receipts{Receipts: &boardpb.Receipts{}}}, ok(7, 0))
+	order := b.agreed(t)
+	windows, _ := check.Leases(order)
+	fires(t, "", check.Feed(&history.History{Run: history.Run{Board: theBoard}, Feed: log}, order, windows))
+}

@@ -3,6 +3,8 @@ package check
 import (
 	"fmt"
 	"strings"
+
+	"raftboard/jepsen/history"
 )
 
 // Class is what a finding means for the run.
@@ -80,4 +82,12 @@ func Judge(findings []Finding) Verdict {
 		}
 	}
 	return verdict
+}
+
+// causedBy points a finding at a command, and at the operation that sent it.
+func (f Finding) causedBy(r *history.Applied) Finding {
+	if id := history.OpOf(r.Command.GetCallId()); id != 0 {
+		f = f.of(id)
+	}
+	return f.at(r.Index)
 }

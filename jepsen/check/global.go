@@ -45,11 +45,11 @@ type end struct {
 	digest string
 }
 
-// sameEnd is G4. Nodes go on ticking until they are stopped, so the last entry that every one
-// must have is the last one that is no tick. G1 has seen to it that they agree on it.
+// sameEnd is G4. Nodes go on proposing ticks and read receipts until they are stopped, so the last
+// entry that every one must have is the last of another kind. G1 has seen to it that they agree on it.
 func sameEnd(h *history.History, a *Order) (found []Finding) {
 	last := len(a.Records) - 1
-	for last >= 0 && a.Records[last].Command.GetTick() != nil {
+	for last >= 0 && (a.Records[last].Command.GetTick() != nil || a.Records[last].Command.GetReceipts() != nil) {
 		last--
 	}
 	if last < 0 {

@@ -64,6 +64,9 @@ func TestWhatEveryRunIsHeldTo(t *testing.T) {
 		{"good: one node is a tick ahead", "", func(h *history.History) {
 			goesOn(h, "n1", &boardpb.Command{Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
 		}},
+		{"good: one node has applied the receipts of the final reads", "", func(h *history.History) {
+			goesOn(h, "n1", &boardpb.Command{Op: &boardpb.Command_Receipts{Receipts: &boardpb.Receipts{}}})
+		}},
 		{"good: a node that was removed is behind", "", func(h *history.History) {
 			for _, n := range []string{"n1", "n3"} {
 				goesOn(h, n, node("id-2", "n2"), drop("id-2"))

@@ -62,6 +62,7 @@ type account struct {
 	t          int64
 	grace      int64
 	graceUntil int64
+	graceEnds  map[place]int64 // of each election
 	live       map[slot]*Window
 	top        map[slot]uint64 // the highest generation a key ever had
 	loops      map[string]*loopState
@@ -82,7 +83,7 @@ func Leases(a *Order) ([]*Window, []Finding) {
 		return a.leases.windows, a.leases.found
 	}
 	acc := &account{grace: defaultGrace, live: map[slot]*Window{}, top: map[slot]uint64{}, loops: map[string]*loopState{},
-		trials: newTrials()}
+		trials: newTrials(), graceEnds: map[place]int64{}}
 	for i := range a.Records {
 		acc.apply(&a.Records[i])
 	}
@@ -94,11 +95,7 @@ func Leases(a *Order) ([]*Window, []Finding) {
 }
 
 func (acc *account) say(checker, format string, args ...any) {
-	f := violation(checker, format, args...).at(acc.at.Index)
-	if id := history.OpOf(acc.at.Command.GetCallId()); id != 0 {
-		f = f.of(id)
-	}
-	acc.found = append(acc.found, f)
+	acc.found = append(acc.found, violation(checker, format, args...).causedBy(acc.at))
 }
 
 func (acc *account) apply(a *history.Applied) {
@@ -110,6 +107,7 @@ func (acc *account) apply(a *history.Applied) {
 	c, r := a.Command, a.Result
 	if lead := c.GetLead(); lead != nil {
 		acc.graceUntil = acc.t + acc.grace // and nothing expires before it is known
+		acc.graceEnds[placeOf(a)] = acc.graceUntil
 		for _, w := range acc.live {
 			w.spared = append(w.spared, spell{acc.t, acc.due(acc.until(w))})
 		}
@@ -127,7 +125,12 @@ func (acc *account) apply(a *history.Applied) {
 }
 
 // due is when a deadline passes (SPEC F-4).
-func (acc *account) due(e int64) int64 { return max(e, min(acc.graceUntil, e+graceExtends)) }
+func (acc *account) due(e int64) int64 { return withGrace(e, acc.graceUntil) }
+
+// withGrace extends a deadline to the end of an election's grace.
+func withGrace(deadline, graceUntil int64) int64 {
+	return max(deadline, min(graceUntil, deadline+graceExtends))
+}
 
 // until is when a window ends: its own expiry, or as far as its loop's keepalives reach.
 func (acc *account) until(w *Window) int64 {
@@ -267,6 +270,9 @@ func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
 		acc.end(slot{c.Board, o.Key}, "failed")
 	case *boardpb.Release:
 		acc.guarded(c, o.Key, o.Generation, "L2", "release")
+		if s := (slot{c.Board, o.Key}); o.Refund && acc.trials.tries[s] > 0 {
+			acc.trials.tries[s]--
+		}
 		acc.end(slot{c.Board, o.Key}, "released")
 	case *boardpb.ForceRelease:
 		acc.end(slot{c.Board, o.Key}, "forced")

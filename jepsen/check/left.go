@@ -107,6 +107,7 @@ func idle(h *history.History) (found []Finding) {
 	for i := range h.Ops {
 		op := &h.Ops[i]
 		switch {
+		case op.Client == history.Setup:
 		case op.Return < first && op.Ended > 0 && op.Outcome == history.Info:
 			unknown++
 		case op.Return < first:

@@ -10,6 +10,8 @@ func (e *evidence) lists() []Finding {
 // work is what every load that has workers in it is judged by.
 func (e *evidence) work() []Finding {
 	found := Work(e.History, e.order, e.windows)
+	_, claims := Claims(e.Run.Board, e.order)
+	found = append(found, claims...)
 	found = append(found, Outside(e.History, e.windows)...)
 	found = append(found, Registers(e.decided, patience)...) // tallies, drafts, plans
 	return append(found, Feed(e.History, e.order, e.windows)...)

@@ -38,7 +38,8 @@ const (
 
 // Sometimes counts how often a run met each state.
 func Sometimes(h *history.History, a *Order) map[State]int {
-	n := map[State]int{}
+	n, _ := Claims(h.Run.Board, a)
+	n[LongOwnedList] = longOwnedLists(h.Run.Board, a)
 	began := false
 	for i := range a.Records {
 		r := &a.Records[i]
@@ -200,7 +201,7 @@ func Valid(h *history.History, a *Order, d Demand) (found []Finding) {
 	succeeded, before := map[history.Kind]int{}, 0
 	first, hurt := firstFault(h)
 	for _, op := range h.Ops {
-		if op.Outcome != history.OK {
+		if op.Outcome != history.OK || op.Client == history.Setup {
 			continue
 		}
 		succeeded[op.Kind]++
@@ -252,7 +253,7 @@ func firstFault(h *history.History) (first time.Duration, any bool) {
 func overlapping(h *history.History) (found []Finding) {
 	last := map[string]history.Op{}
 	for _, op := range h.Ops {
-		if was, any := last[op.Client]; any && (was.Ended == 0 || was.Ended > op.Began) {
+		if was, any := last[op.Client]; any && op.Client != history.Setup && (was.Ended == 0 || was.Ended > op.Began) {
 			found = append(found, invalid("client %s began operation %d before %d returned", op.Client, op.ID, was.ID))
 		}
 		last[op.Client] = op

@@ -118,6 +118,12 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 			if r.OK() && posts[r.Command.CallId] {
 				get(o.Set.Key).posted = true
 			}
+		case *boardpb.Command_Enqueue:
+			if r.OK() {
+				for _, item := range o.Enqueue.Items {
+					get(item.Key).posted = true
+				}
+			}
 		case *boardpb.Command_Complete:
 			it := get(o.Complete.Key)
 			if r.OK() {

@@ -103,6 +103,10 @@ type Op struct {
 	Attempts int           `json:"attempts,omitempty"` // of a mutate
 }
 
+// Setup is the client of the operations that fill a board before the load starts. They are checked
+// like any others, but may overlap, and do not count towards the load that a run must reach.
+const Setup = "setup"
+
 // AnothersName is the trick of a caller with a credential of its own that states somebody else's name.
 const AnothersName = "states another's name"
 

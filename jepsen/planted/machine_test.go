@@ -33,6 +33,8 @@ func newMachine(t *testing.T) *machine {
 	m := &machine{t: t, f: fsm.New(fsm.Options{Fatal: func(err error) { t.Errorf("the machine stops: %v", err) }}),
 		wall: time.Now().UnixMilli(), seqs: map[string]uint64{}}
 	m.lead()
+	m.apply(m.stamp(), &boardpb.Command{Actor: &boardpb.Actor{Principal: "system"},
+		Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: fsm.MaxLevel}}})
 	return m
 }
 

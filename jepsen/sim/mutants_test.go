@@ -69,10 +69,10 @@ func firstOp(h *history.History, kind history.Kind, outcome history.Outcome) *hi
 	return &h.Ops[slices.IndexFunc(h.Ops, func(o history.Op) bool { return o.Kind == kind && o.Outcome == outcome })]
 }
 
-// eventAt is the place in the feed log of a watcher's nth event.
+// eventAt is the place in the feed log of the event that begins the nth rev that a watcher saw.
 func eventAt(h *history.History, watcher string, n int) int {
 	return slices.IndexFunc(h.Feed, func(w history.Told) bool {
-		if w.Watcher == watcher && w.Event != nil {
+		if w.Watcher == watcher && w.Event != nil && w.Event.Sub == 0 {
 			n--
 		}
 		return n == 0

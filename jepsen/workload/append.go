@@ -17,7 +17,8 @@ import (
 // writes through a loop, which keeps its elements in order, the rest under keys of their own.
 type Append struct {
 	Clients int
-	Keys    int // in use at the same time
+	Keys    int  // in use at the same time
+	Owned   bool // the last client uses long lists under keys that it owns
 }
 
 // perList is how many operations a list gets before a fresh one takes its place.
@@ -33,6 +34,7 @@ func (Append) Watched() bool { return false }
 func (Append) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{
 		{Pattern: "list/*", Mode: boardpb.Mode_MODE_APPEND, Purpose: "append-only lists of the fault tests"},
+		{Pattern: "owned/*/*", Mode: boardpb.Mode_MODE_OWNED, Purpose: "lists that only their owner appends to"},
 	}}
 }
 
@@ -42,6 +44,9 @@ func (a Append) Run(ctx context.Context, e Env) error {
 	lists := newSerials(a.Keys, perList)
 	return e.clients(ctx, "client", a.Clients, func(load context.Context, i int, name string, b *client.Board) {
 		w := &appender{env: e, name: name, b: b, lists: lists, dice: e.dice(i), loops: i%2 == 0}
+		if a.Owned && i == a.Clients-1 {
+			w.useOwnedLists(ctx)
+		}
 		w.run(load, ctx, e.pace(a.Clients))
 	})
 }
@@ -52,6 +57,7 @@ type appender struct {
 	name   string
 	b      *client.Board
 	lists  *serials
+	owner  string // of its lists; "" for those that all clients share
 	dice   *rand.Rand
 	loops  bool // it writes through a loop
 	loop   *client.Loop
@@ -78,7 +84,7 @@ func (w *appender) one(ctx context.Context) {
 	at := w.dice.IntN(len(w.lists.left))
 	switch n := w.dice.IntN(100); {
 	case n < 55:
-		w.add(ctx, listKey(at, w.lists.next(at)))
+		w.add(ctx, w.listKey(at, w.lists.next(at)))
 	case n < 70:
 		key := w.some(at)
 		w.env.dump(ctx, w.b, w.name, key, []string{key})
@@ -90,14 +96,19 @@ func (w *appender) one(ctx context.Context) {
 	}
 }
 
-func listKey(at, serial int) string { return fmt.Sprintf("list/%d-%d", at, serial) }
+func (w *appender) listKey(at, serial int) string {
+	if w.owner != "" {
+		return fmt.Sprintf("owned/%s/%d-%d", w.owner, at, serial)
+	}
+	return fmt.Sprintf("list/%d-%d", at, serial)
+}
 
 // some is a list to read: now and then one that was retired, which must not change any more.
 func (w *appender) some(at int) string {
 	if newest := w.lists.newest(at); newest > 1 && w.dice.IntN(12) == 0 {
-		return listKey(at, 1+w.dice.IntN(newest-1))
+		return w.listKey(at, 1+w.dice.IntN(newest-1))
 	}
-	return listKey(at, w.lists.next(at))
+	return w.listKey(at, w.lists.next(at))
 }
 
 func (w *appender) add(ctx context.Context, key string) {

@@ -232,7 +232,7 @@ func Finals(ctx context.Context, e Env) error {
 		ask := e.Cluster.Ask("reader", i)
 		for after := ""; ; {
 			resp, err := ask.Read(as(ctx, "reader"), &wirepb.ReadRequest{Board: e.Board,
-				Query: &wirepb.ReadRequest_Dump{Dump: &wirepb.DumpQuery{After: after}}})
+				Query: &wirepb.ReadRequest_Dump{Dump: &wirepb.DumpQuery{After: after, Limit: wholePage}}})
 			if err != nil {
 				return fmt.Errorf("reading the board through %s: %w", node, err)
 			}

@@ -20,7 +20,8 @@ import (
 // that all of them change. The first worker crashes while it holds an item, and another
 // process takes its place; the second is paused past its lease and then hands in late; the
 // third fails at least once. In longer runs this happens again and again. An item that was
-// given back twice is parked, and the poster unparks it.
+// given back twice is parked, and the poster unparks it. Every third item has a priority, and may
+// have prerequisites and a delay.
 //
 // The zero value makes as many workers and steps as keep up with the rate.
 type Work struct {
@@ -28,6 +29,7 @@ type Work struct {
 	Workers int           // at least 3, so that somebody is left for what the first two lose
 	Lease   time.Duration // of each item
 	Step    time.Duration // the longest time that half an item takes
+	Backlog int           // how many items that no worker asks for are posted first
 }
 
 const (
@@ -106,6 +108,9 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 	defer group.Wait()
 	defer dismiss() // before the wait
 	s := &staff{work: w.fitted(e.Rate), env: e, load: load, hard: ctx, poster: c, out: newOutside(e.Log), equip: equip}
+	if err := s.postBacklog(); err != nil {
+		return fmt.Errorf("post the backlog: %w", err)
+	}
 	for i := range s.work.Workers {
 		group.Go(func() { s.employ(working, i, fmt.Sprintf("worker-%d", i+1)) })
 	}
@@ -138,15 +143,23 @@ func (s *staff) interval() time.Duration {
 func (s *staff) post() {
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-1)
 	lost := time.Duration(-1) // when the last post was called whose outcome is unknown
+	var posted []string
 	for i := 0; (s.work.Items == 0 || i < s.work.Items) && rest(s.load, time.Duration(1+dice.Int64N(2*int64(s.interval())))); i++ {
-		key := fmt.Sprintf("claims/i-%d", i)
+		key := itemKey(i)
 		value := fmt.Sprintf(`{"item":%d}`, i)
 		op := history.Op{Client: "poster", Kind: history.Post, Key: key, Args: history.Args{Value: value}}
 		callCtx, cancel := context.WithTimeout(s.hard, shortly(dice))
-		_, err := s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) { return b.Post(ctx, key, []byte(value)) })
+		_, err := s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) {
+			if i%3 == 2 {
+				return b.Enqueue(ctx, &boardpb.Enqueue{Items: []*boardpb.Item{orderedItem(key, value, posted, dice)}})
+			}
+			return b.Post(ctx, key, []byte(value))
+		})
 		cancel()
 		if err != nil {
 			lost = s.env.Log.Now()
+		} else {
+			posted = append(posted, key)
 		}
 	}
 	for rest(s.hard, time.Second/2) {
@@ -155,7 +168,7 @@ func (s *staff) post() {
 			continue
 		}
 		for _, n := range got.Counts {
-			if n.Pattern == items && n.Done == n.Entries {
+			if n.Pattern == items && n.Done+uint64(s.work.Backlog) == n.Entries {
 				return
 			}
 		}

@@ -90,9 +90,10 @@ func (p *process) item(ctx context.Context) bool {
 	work, cancel := context.WithCancel(p.hard)
 	defer cancel()
 	var lease *client.Lease
-	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: items}}
+	pattern := p.work.claimPattern(p.dice)
+	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: pattern}}
 	_, err := p.env.call(work, op, func(work context.Context) (res *boardpb.Result, err error) {
-		lease, res, err = p.loop.ClaimNext(work, items, client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)})
+		lease, res, err = p.loop.ClaimNext(work, pattern, client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)})
 		return res, err
 	})
 	if errors.Is(err, client.ErrLoopEnded) {

@@ -25,10 +25,10 @@ type Workload interface {
 func all() []Workload {
 	return []Workload{
 		Register{Clients: 5, Keys: 3},
-		Append{Clients: 6, Keys: 3},
+		Append{Clients: 6, Keys: 3, Owned: true},
 		Txn{Clients: 5, Groups: 2},
 		Lease{},
-		Work{},
+		Work{Backlog: 1050},
 		Operations{},
 		Soak{},
 		Author{},

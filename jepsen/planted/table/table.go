@@ -33,7 +33,7 @@ type Mutant struct {
 }
 
 // Mutants lists all of them, M1 first.
-func Mutants() []Mutant { return slices.Concat(writes(), stores(), feed(), later(), medium()) }
+func Mutants() []Mutant { return slices.Concat(writes(), stores(), feed(), later(), medium(), queue()) }
 
 // ByName finds one.
 func ByName(name string) (Mutant, bool) {
@@ -183,5 +183,17 @@ func medium() []Mutant {
 			Nemeses: list("kill"), Fires: list("E4"), Driver: Sim},
 		{Name: "M39", What: "what was taken back still supports its topic", Where: "fsm/transcript/fold.go", Workloads: list("transcript"),
 			Nemeses: list("kill"), Fires: list("U4"), Driver: Sim},
+	}
+}
+
+// queue are the bugs of long queues, long lists and prerequisites.
+func queue() []Mutant {
+	return []Mutant{
+		{Name: "M40", What: "a claim looks only at the first 1,024 items of the queue", Where: "fsm/board/queue.go",
+			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q8"), Driver: Sim},
+		{Name: "M41", What: "items appended to an owned key are treated as versions, so the oldest vanish", Where: "fsm/board/entry.go",
+			Workloads: list("append"), Nemeses: list("kill"), Fires: list("A1", "A6"), Driver: Sim},
+		{Name: "M42", What: "an item is claimable before its prerequisites are done", Where: "fsm/state/queue.go",
+			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q9"), Driver: Sim},
 	}
 }

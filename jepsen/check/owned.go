@@ -1,0 +1,27 @@
+package check
+
+import boardpb "raftboard/fsm/pb"
+
+// LongOwnedList is an owned key with more appended items than a key keeps versions. Only such a key
+// shows whether the board trims items as if they were versions.
+const LongOwnedList State = "owned list of over 100 items"
+
+const versionsKept = 100
+
+// longOwnedLists counts those keys.
+func longOwnedLists(board string, a *Order) (count int) {
+	var owned []string
+	length := map[string]int{}
+	for i := range a.Records {
+		r := &a.Records[i]
+		if create := r.Command.GetBoardCreate(); create.GetName() == board && r.OK() {
+			owned = patternsOf(create.GetSettings(), boardpb.Mode_MODE_OWNED)
+		}
+		for _, o := range appendsOf(r, board) {
+			if length[o.Key]++; length[o.Key] == versionsKept+1 && matchesAny(o.Key, owned...) {
+				count++
+			}
+		}
+	}
+	return count
+}
