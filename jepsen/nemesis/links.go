@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -279,11 +281,15 @@ func replay(ctx context.Context, h *Hand, length time.Duration) error {
 		if took := time.Since(began); took > lasts && (again > 0 || took > lasts+5*h.Timeout) {
 			break // without a leader nothing is answered for as long as a short fault lasts
 		}
-		old := h.Tail(2000)
-		for range min(atOnce, len(old)) {
+		old := slices.DeleteFunc(h.Tail(2000), func(a history.Applied) bool {
+			return a.Command.GetSeq() == 0 && a.Command.GetIdempotencyKey() == "" || a.Command.GetActor().GetPrincipal() == "" ||
+				a.Result.GetCode() == boardpb.Code_CODE_EXPIRED_REQUEST
+		})
+		for i := range min(atOnce, len(old)) {
 			a := old[d.IntN(len(old))]
-			if a.Command.GetSeq() == 0 && a.Command.GetIdempotencyKey() == "" || a.Command.GetActor().GetPrincipal() == "" {
-				continue
+			if i == 0 {
+				// A board refuses most old requests as expired. It still has the answer to the newest.
+				a = old[len(old)-1]
 			}
 			nodes := h.live()
 			if h.resend(ctx, nodes[d.IntN(len(nodes))], a.Command).GetReplayed() {

@@ -33,7 +33,7 @@ func newMachine(t *testing.T) *machine {
 	m := &machine{t: t, f: fsm.New(fsm.Options{Fatal: func(err error) { t.Errorf("the machine stops: %v", err) }}),
 		wall: time.Now().UnixMilli(), seqs: map[string]uint64{}}
 	m.lead()
-	m.apply(m.stamp(), &boardpb.Command{Actor: &boardpb.Actor{Principal: "system"},
+	m.apply(&boardpb.Stamp{Term: 1}, &boardpb.Command{Actor: &boardpb.Actor{Principal: "system"},
 		Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: fsm.MaxLevel}}})
 	return m
 }
