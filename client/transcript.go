@@ -25,12 +25,16 @@ func (b *Board) Project(ctx context.Context, q *wirepb.ProjectQuery, opts ReadOp
 	return resp.GetProject(), at, err
 }
 
-// Threads lists the threads of a desk that were answered last; limit nil is 5, at most 50. It looks
-// at the last 256 messages.
+// Threads lists the threads of a desk that were answered last; limit nil is 5, at most 50.
 func (b *Board) Threads(ctx context.Context, desk string, limit *uint32, opts ReadOptions) ([]*wirepb.ThreadRow, Read, error) {
-	q := &wirepb.ThreadsQuery{Desk: desk, Limit: limit}
+	page, at, err := b.ThreadPage(ctx, &wirepb.ThreadsQuery{Desk: desk, Limit: limit}, opts)
+	return page.GetThreads(), at, err
+}
+
+// ThreadPage is Threads with paging: pass the answer's Next as the next query's Before, until it is 0.
+func (b *Board) ThreadPage(ctx context.Context, q *wirepb.ThreadsQuery, opts ReadOptions) (*wirepb.ThreadsAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Threads{Threads: q}})
-	return resp.GetThreads().GetThreads(), at, err
+	return resp.GetThreads(), at, err
 }
 
 // Delta shows what this principal was not yet shown of a conversation. It is the same again, and

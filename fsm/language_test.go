@@ -95,7 +95,7 @@ func permissions() map[string]string {
 		"member_start": "any", "member_end": "any",
 		"loop_open": "any", "loop_keepalive": "any", "loop_close": "any",
 		"set": "any", "append": "any", "delete": "any", "txn": "any", "report_conflict": "any", "invalidate": "any",
-		"post": "any", "commit_delta": "any", "note_present": "any", "drop_conversation": "any", "import_watermarks": "any", "post_digest": "digester",
+		"post": "any", "commit_delta": "any", "note_present": "any", "drop_conversation": "any", "import_watermarks": "any", "post_digest": "digester", "archive_messages": "operator",
 		"claim": "any", "claim_next": "any", "heartbeat": "any", "release": "any", "complete": "any", "fail": "any", "wait_cancel": "any",
 	}
 }

@@ -29,7 +29,7 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 
 func needsLevel2(c *boardpb.Command) bool {
 	switch o := c.GetOp().(type) {
-	case *boardpb.Command_Enqueue, *boardpb.Command_Purge, *boardpb.Command_ForgetLanes:
+	case *boardpb.Command_Enqueue, *boardpb.Command_Purge, *boardpb.Command_ForgetLanes, *boardpb.Command_ArchiveMessages:
 		return true
 	case *boardpb.Command_Fail:
 		return o.Fail.GetPark()

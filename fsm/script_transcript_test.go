@@ -31,6 +31,14 @@ func (s *script) transcriptOperation(cmd *boardpb.Command, verb string, c *call)
 		o.Text = strings.Repeat(c.maybe(), int(max(1, c.number("times"))))
 		cmd.Op = &boardpb.Command_PostDigest{PostDigest: o}
 		return true
+	case "archive_messages": // the first step of the plan
+		_, step, _ := transcript.PlanArchive(s.main.View().Board("default"), transcript.ArchiveQuery{Through: c.number("through")})
+		step = cmp.Or(step, &boardpb.ArchiveMessages{})
+		if hash := c.opt("hash"); hash != "" {
+			step.SourceHash = []byte(hash)
+		}
+		cmd.Op = &boardpb.Command_ArchiveMessages{ArchiveMessages: step}
+		return true
 	case "import_watermarks":
 		cmd.Op = &boardpb.Command_ImportWatermarks{ImportWatermarks: &boardpb.ImportWatermarks{Watermarks: watermarks(c)}}
 		return true
@@ -182,7 +190,7 @@ func (s *script) readDelta(b *state.Board, c *call) (lines []string, r *boardpb.
 func (s *script) source(o *boardpb.PostDigest) []byte {
 	b, source, taken := s.main.View().Board("default"), &state.Source{}, uint64(0)
 	b.Since(state.DeskOf(o.Desk), o.Thread, o.From-1, func(p *boardpb.Posted) bool {
-		if n := p.Message.Sequence; n > taken && n <= o.Through {
+		if n := p.Message.Sequence; n > taken && n <= o.Through && p.Message.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT {
 			if d := b.SummaryOf(state.DeskOf(o.Desk), o.Thread, n); d != nil {
 				p, taken = d, d.Digest.Through
 			}

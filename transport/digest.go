@@ -15,7 +15,7 @@ func citation(b *state.Board, q *wirepb.CitationQuery, answer *wirepb.ReadRespon
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.CitationAnswer{Meaning: meaning(found.Meaning), By: found.By}
+	out := &wirepb.CitationAnswer{Meaning: meaning(found.Meaning), By: found.By, Archived: found.Archived}
 	if found.Row != nil {
 		out.Kind = found.Row.Posted.Message.Kind
 		if q.Raw {

@@ -442,7 +442,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE
 	case *wirepb.ReadRequest_Project, *wirepb.ReadRequest_Threads, *wirepb.ReadRequest_Standings, *wirepb.ReadRequest_Directory, *wirepb.ReadRequest_Bids,
-		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks, *wirepb.ReadRequest_Citation, *wirepb.ReadRequest_Plan:
+		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks, *wirepb.ReadRequest_Citation, *wirepb.ReadRequest_Plan, *wirepb.ReadRequest_Archive:
 		return boardpb.Surface_SURFACE_TRANSCRIPT
 	case *wirepb.ReadRequest_Members:
 		return boardpb.Surface_SURFACE_FILE

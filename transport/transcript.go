@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -25,6 +26,8 @@ func queryTranscript(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadR
 		return citation(b, q.Citation, answer)
 	case *wirepb.ReadRequest_Plan:
 		return digestPlan(b, q.Plan, answer)
+	case *wirepb.ReadRequest_Archive:
+		return archivePlan(b, actor, q.Archive, answer)
 	case *wirepb.ReadRequest_Standings:
 		return standings(b, q.Standings, answer)
 	case *wirepb.ReadRequest_Directory:
@@ -53,7 +56,11 @@ func project(b *state.Board, actor *boardpb.Actor, q *wirepb.ProjectQuery, answe
 	}
 	out.OldestIncluded = page.Oldest
 	if q.Text {
-		if out.Text, refused = view.Said(b, sayings(page.Rows), page.Truncated != transcript.Whole, q.Nonce); refused != nil {
+		before := page.Oldest
+		if page.Truncated == transcript.Whole {
+			before = 0
+		}
+		if out.Text, refused = view.SaidBefore(b, sayings(page.Rows), before, q.Nonce); refused != nil {
 			return board.Explain(refused)
 		}
 	}
@@ -61,8 +68,32 @@ func project(b *state.Board, actor *boardpb.Actor, q *wirepb.ProjectQuery, answe
 	return nil
 }
 
+// archivePlan refuses what its steps would be refused for, so that nobody writes a file in vain.
+func archivePlan(b *state.Board, actor *boardpb.Actor, q *wirepb.ArchiveQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	command := &boardpb.Command{Actor: actor, Op: &boardpb.Command_ArchiveMessages{}}
+	if refused := board.Permit(command); refused != nil {
+		return board.Explain(refused)
+	}
+	if !b.AtLevel(state.Level2) {
+		return fsm.CheckLevel(command, 1)
+	}
+	rows, step, refused := transcript.PlanArchive(b, transcript.ArchiveQuery{Desk: q.Desk, Through: q.Through, After: q.After})
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.ArchiveAnswer{Step: step}
+	for _, row := range rows {
+		one := projected(row)
+		one.Sidecar = row.Posted.Sidecar
+		out.Rows = append(out.Rows, one)
+	}
+	answer.Answer = &wirepb.ReadResponse_Archive{Archive: out}
+	return nil
+}
+
 func projected(row transcript.Row) *wirepb.ProjectRow {
-	return &wirepb.ProjectRow{Message: row.Posted.Message, Replies: row.Replies, SupersededBy: row.SupersededBy, Mark: row.Mark, Digest: row.Posted.Digest}
+	return &wirepb.ProjectRow{Message: row.Posted.Message, Replies: row.Replies, SupersededBy: row.SupersededBy, Mark: row.Mark, Digest: row.Posted.Digest,
+		ArchivedBy: row.Posted.Archived.GetDigest()}
 }
 
 func sayings(rows []transcript.Row) (all []view.Saying) {
@@ -74,7 +105,7 @@ func sayings(rows []transcript.Row) (all []view.Saying) {
 
 // delta shows what the caller was not yet shown. Nothing of it is shown if it is not whole.
 func delta(b *state.Board, actor *boardpb.Actor, q *wirepb.DeltaQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	d, refused := transcript.DeltaOf(b, transcript.DeltaQuery{Participant: state.Principal(actor), Desk: q.Desk, Thread: q.Thread, Before: q.Before})
+	d, refused := transcript.DeltaOf(b, transcript.DeltaQuery{Participant: state.Principal(actor), Desk: q.Desk, Thread: q.Thread, Before: q.Before, CatchUp: q.CatchUp})
 	if refused != nil {
 		return refused
 	}
@@ -114,11 +145,11 @@ func truncation(t transcript.Truncation) wirepb.Truncation {
 }
 
 func threads(b *state.Board, q *wirepb.ThreadsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	all, refused := transcript.Threads(b, q.Desk, q.Limit)
+	all, next, refused := transcript.ThreadsBefore(b, q.Desk, q.Limit, q.Before)
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.ThreadsAnswer{}
+	out := &wirepb.ThreadsAnswer{Next: next}
 	for _, t := range all {
 		out.Threads = append(out.Threads, &wirepb.ThreadRow{Root: t.Root.Sequence, Author: t.Root.Author.Id, Opening: t.Opening, Replies: t.Replies,
 			Latest: t.Latest.Sequence, LatestAuthor: t.Latest.Author.Id, LatestWallMs: t.Latest.WallMs})

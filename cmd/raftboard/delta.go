@@ -64,7 +64,12 @@ func (a *app) deltaCommand() *cobra.Command {
 				return refused(err)
 			}
 			if why := got.GetReinitialize(); why != wirepb.Reinitialize_REINITIALIZE_UNSPECIFIED {
-				return &exitcode.Error{Status: exitcode.State, Hint: "raftboard transcript show --accept",
+				where := conversationFlags(q.Desk, q.Thread)
+				hint := "raftboard transcript show --accept" + where
+				if why == wirepb.Reinitialize_REINITIALIZE_GAP_TOO_LARGE {
+					hint = "read it in pages with raftboard transcript delta --catch-up" + where + ", or skip to the newest messages with " + hint
+				}
+				return &exitcode.Error{Status: exitcode.State, Hint: hint,
 					Msg: exitcode.EnumWord(why.String(), "REINITIALIZE_") + ": no delta can be given"}
 			}
 			view := saidView(got.GetRows(), got.GetText(), "nothing new was said")
@@ -80,6 +85,7 @@ func (a *app) deltaCommand() *cobra.Command {
 		}})
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "this message, and what answers it")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "up to this message, which you know")
+	c.Flags().BoolVar(&q.CatchUp, "catch-up", false, "deliver a gap of more than 2,048 messages in pages, instead of refusing it")
 	c.Flags().BoolVar(&now, "accept", false, "accept it once it is printed")
 	c.Flags().BoolVar(&q.Text, "fenced", false, "as text for an agent")
 	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags of --fenced")

@@ -16,7 +16,7 @@ import (
 
 // digestCommands shorten what is shown of a long conversation, and find what was said all the same.
 func (a *app) digestCommands() []*cobra.Command {
-	return []*cobra.Command{a.digestCommand(), a.resolveCommand()}
+	return []*cobra.Command{a.digestCommand(), a.resolveCommand(), a.archiveCommand()}
 }
 
 func (a *app) digestCommand() *cobra.Command {
@@ -76,7 +76,7 @@ func (a *app) planDigest(ctx context.Context, q *wirepb.PlanQuery) error {
 		}
 	}
 	if plan.GetRows() > 0 {
-		a.warn("raftboard transcript digest TEXT --from %d --through %d --hash %s", plan.GetFrom(), plan.GetThrough(), hash)
+		a.warn("raftboard transcript digest TEXT --from %d --through %d --hash %s%s", plan.GetFrom(), plan.GetThrough(), hash, conversationFlags(q.Desk, q.Thread))
 	}
 	return a.out.Print(view)
 }
@@ -108,6 +108,10 @@ func (a *app) resolveCommand() *cobra.Command {
 			view.Object.AddSet("by", got.GetBy())
 			if got.GetBy() > 0 {
 				view.Text += fmt.Sprintf(" by msg:%d", got.GetBy())
+			}
+			view.Object.AddSet("archived", got.GetArchived())
+			if got.GetArchived() {
+				view.Text += " (archived)"
 			}
 			if kind := got.GetKind(); kind != boardpb.MessageKind_MESSAGE_KIND_UNSPECIFIED {
 				view.Object.Add("kind", exitcode.EnumWord(kind.String(), "MESSAGE_KIND_"))

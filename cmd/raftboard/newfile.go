@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"raftboard/cmd/raftboard/exitcode"
 )
@@ -39,7 +40,19 @@ func newFile(path, hint string, write func(io.Writer) error, check func(name str
 	case err != nil:
 		return exitcode.Usagef("give another file name", "%v", err)
 	}
-	return nil
+	return syncDirectory(filepath.Dir(path))
+}
+
+// syncDirectory makes the name of a new file survive a power failure.
+func syncDirectory(path string) error {
+	if runtime.GOOS == "windows" { // it cannot sync a directory
+		return nil
+	}
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // absent refuses a file that is there already, before anything is done.

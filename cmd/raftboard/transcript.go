@@ -41,6 +41,9 @@ func (a *app) postMessageCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if r.GetMessage() != "" {
+				a.warn("warning: %s; %s", r.GetMessage(), r.GetHint())
+			}
 			return a.printResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
 	c.Flags().Uint64Var(&to, "to", 0, "the number of the message that this one answers")
@@ -54,6 +57,17 @@ func (a *app) postMessageCommand() *cobra.Command {
 
 func deskFlag(c *cobra.Command, desk *string) {
 	c.Flags().StringVar(desk, "desk", "", "the desk it is said on (default: General)")
+}
+
+// conversationFlags repeats a conversation in a suggested command. The node has checked the desk's name.
+func conversationFlags(desk string, thread uint64) (flags string) {
+	if desk != "" {
+		flags = " --desk " + desk
+	}
+	if thread > 0 {
+		flags += " --thread " + num(thread)
+	}
+	return flags
 }
 
 // textOf is what a message says. It may begin with "@", which names somebody and no file.
@@ -174,13 +188,16 @@ func messageObject(row *wirepb.ProjectRow) render.Object {
 	o := render.Obj("sequence", m.GetSequence(), "parent", parent, "author", author, "content", m.GetContent(), "desk", m.GetDesk(),
 		"kind", exitcode.EnumWord(m.GetKind().String(), "MESSAGE_KIND_"), "time", render.Time(m.GetWallMs()), "rev", m.GetRev(), "replies", row.GetReplies())
 	o.AddSet("superseded_by", row.GetSupersededBy())
+	o.AddSet("archived_by", row.GetArchivedBy())
 	o.AddSet("cites", m.GetCites())
 	o.AddSet("acting_for", m.GetActingFor())
 	o.AddSet("execution", m.GetExecution())
 	addMark(&o, row.GetMark())
 	if d := row.GetDigest(); d != nil {
-		o.Add("digest", render.Obj("from", d.GetFrom(), "through", d.GetThrough(), "rows", d.GetRows(), "generation", d.GetGeneration(),
-			"evidence", append([]uint64{}, d.GetEvidence()...), "pinned", append([]uint64{}, d.GetPinned()...), "produced_by", d.GetProducedBy()))
+		digest := render.Obj("from", d.GetFrom(), "through", d.GetThrough(), "rows", d.GetRows(), "generation", d.GetGeneration(),
+			"evidence", append([]uint64{}, d.GetEvidence()...), "pinned", append([]uint64{}, d.GetPinned()...), "produced_by", d.GetProducedBy())
+		digest.AddSet("evidence_omitted", d.GetEvidenceOmitted())
+		o.Add("digest", digest)
 	}
 	if s := row.GetSidecar(); s != nil {
 		o.Add("sidecar", sidecarObject(s))
@@ -219,7 +236,7 @@ func traceObject(t *boardpb.Trace) render.Object {
 
 func (a *app) threadsCommand() *cobra.Command {
 	var limit uint32
-	var desk string
+	q := &wirepb.ThreadsQuery{Limit: &limit}
 	c := leaf(verb{use: "threads", short: "The threads of a desk that were answered last",
 		examples: [2]string{`raftboard transcript threads --desk ops`, `raftboard transcript show --thread "$(raftboard transcript threads -o name | head -1)"`},
 		args:     cobra.NoArgs,
@@ -229,13 +246,13 @@ func (a *app) threadsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rows, read, err := b.Threads(ctx, desk, &limit, a.reading())
+			page, read, err := b.ThreadPage(ctx, q, a.reading())
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no thread was answered lately",
+			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no thread was answered",
 				Columns: render.Cols("THREAD", "BY", "REPLIES", "LATEST", "BY", "TIME", "BEGINS")}}
-			for _, t := range rows {
+			for _, t := range page.GetThreads() {
 				view.Names = append(view.Names, num(t.GetRoot()))
 				view.Lines = append(view.Lines, render.Obj("root", t.GetRoot(), "author", t.GetAuthor(), "opening", t.GetOpening(), "replies", t.GetReplies(),
 					"latest", t.GetLatest(), "latest_author", t.GetLatestAuthor(), "latest_time", render.Time(t.GetLatestWallMs())))
@@ -243,9 +260,14 @@ func (a *app) threadsCommand() *cobra.Command {
 					render.Time(t.GetLatestWallMs()), strconv.Quote(t.GetOpening()))
 			}
 			view.Object = render.Obj("rev", read.Rev, "threads", view.Lines)
+			view.Object.AddSet("next", page.GetNext())
+			if page.GetNext() > 0 {
+				a.warn("more threads were answered earlier: --before %d", page.GetNext())
+			}
 			return a.out.Print(view)
 		}})
 	c.Flags().Uint32Var(&limit, "limit", 5, "at most this many, and at most 50")
-	deskFlag(c, &desk)
+	c.Flags().Uint64Var(&q.Before, "before", 0, "only threads whose latest reply is before this message")
+	deskFlag(c, &q.Desk)
 	return c
 }

@@ -39,7 +39,7 @@ func resolveCites(x *state.Txn, cites []string) ([]string, *boardpb.Result) {
 	}
 	out := make([]string, len(cites))
 	for i, text := range cites {
-		ref, r := parseRef(fmt.Sprintf("cites/%d", i), text)
+		ref, r := parseRef(fmt.Sprintf("cites/%d", i), orItsDigest(x, text))
 		if r != nil {
 			return nil, r
 		}
@@ -126,7 +126,7 @@ func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result)
 		if e := x.MessageEntry(ref.String()); e != nil {
 			return e, nil
 		}
-		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String()}
+		return nil, missingRecord(x, ref)
 	}
 	k := x.Key(ref.Key)
 	if k == nil {

@@ -16,7 +16,7 @@ func Says(c *boardpb.Command) bool {
 	case *boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Delete, *boardpb.Command_Txn, *boardpb.Command_Invalidate,
 		*boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_ForceRelease, *boardpb.Command_Enqueue, *boardpb.Command_Purge,
 		*boardpb.Command_PhaseDefine, *boardpb.Command_PhaseWrite, *boardpb.Command_PhaseResolve, *boardpb.Command_PhaseSettle,
-		*boardpb.Command_Post, *boardpb.Command_PostDigest, *boardpb.Command_MemberEnd:
+		*boardpb.Command_Post, *boardpb.Command_PostDigest, *boardpb.Command_ArchiveMessages, *boardpb.Command_MemberEnd:
 		return true
 	}
 	return FileOp(c) != nil && !looks(c)

@@ -145,11 +145,14 @@ func blank(s string) bool {
 func explainShown(r *boardpb.Result) (message, hint string) {
 	switch r.Code {
 	case boardpb.Code_CODE_NOT_INITIALIZED:
-		what := "desk " + r.Field
-		if r.Key != "" {
-			what = "what was said under " + r.Key
+		what, flags := "desk "+r.Field, ""
+		if r.Field != state.DeskOf("") {
+			flags = " --desk " + r.Field
 		}
-		return fmt.Sprintf("you were not yet shown %s", what), "project the conversation, and commit the token of that: raftboard transcript show --accept"
+		if thread, is := state.MessageOf(r.Key); is {
+			what, flags = "what was said under "+r.Key, fmt.Sprintf("%s --thread %d", flags, thread)
+		}
+		return fmt.Sprintf("you were not yet shown %s", what), "project the conversation, and commit the token of that: raftboard transcript show --accept" + flags
 	case boardpb.Code_CODE_WATERMARK_REGRESSION:
 		return fmt.Sprintf("you were shown the conversation up to %s, and this ends at %s", state.MessageKey(r.Limit), state.MessageKey(r.Got)), "ask without before, or for a later message"
 	case boardpb.Code_CODE_DIGEST_EMPTY:

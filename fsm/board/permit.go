@@ -24,7 +24,7 @@ func permit(c *boardpb.Command) (missing string) {
 		*boardpb.Command_BoardCompact, *boardpb.Command_BoardDelete, *boardpb.Command_BoardClose, *boardpb.Command_BoardFork,
 		*boardpb.Command_RestorePart, *boardpb.Command_BoardRestore,
 		*boardpb.Command_CredentialPut, *boardpb.Command_CredentialRevoke,
-		*boardpb.Command_ForceRelease:
+		*boardpb.Command_ForceRelease, *boardpb.Command_ArchiveMessages:
 		if !state.HasRole(a, boardpb.Role_ROLE_OPERATOR) {
 			return "operator"
 		}

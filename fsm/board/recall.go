@@ -87,7 +87,7 @@ func recallOp(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Resu
 		*boardpb.Command_BoardSet:
 		recallBoard(c, k, r)
 		return
-	case *boardpb.Command_Enqueue, *boardpb.Command_Purge:
+	case *boardpb.Command_Enqueue, *boardpb.Command_Purge, *boardpb.Command_ArchiveMessages:
 		if ok {
 			r.Tally = recallTally(k.Numbers)
 		}

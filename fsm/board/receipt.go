@@ -165,6 +165,8 @@ func neverWas(b *state.Board, ref state.Ref) *boardpb.Result {
 	case state.RefMessage:
 		if b.EntryByRef(ref.String()) != nil {
 			newest = 1
+		} else {
+			return Explain(missingRecord(b, ref))
 		}
 	default:
 		if k := b.Key(ref.Key); k != nil {

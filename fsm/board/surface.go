@@ -62,7 +62,7 @@ func surfacesOf(c *boardpb.Command) (all []boardpb.Surface) {
 	case *boardpb.Command_PhaseDefine, *boardpb.Command_PhaseSettle:
 		return append(all, boardpb.Surface_SURFACE_PHASE)
 	case *boardpb.Command_Post, *boardpb.Command_CommitDelta, *boardpb.Command_NotePresent, *boardpb.Command_DropConversation,
-		*boardpb.Command_ImportWatermarks, *boardpb.Command_PostDigest:
+		*boardpb.Command_ImportWatermarks, *boardpb.Command_PostDigest, *boardpb.Command_ArchiveMessages:
 		return append(all, boardpb.Surface_SURFACE_TRANSCRIPT)
 	case *boardpb.Command_MemberStart, *boardpb.Command_MemberEnd:
 		return append(all, boardpb.Surface_SURFACE_FILE)

@@ -13,6 +13,9 @@ import (
 // result has no words, and must say the same when it is given again. Texts to others
 // never hold what an agent wrote (SPEC F-16): keys, names and numbers only.
 func Explain(r *boardpb.Result) *boardpb.Result {
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Field == FieldUncounted {
+		explainUncounted(r)
+	}
 	if r.Message != "" || r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
@@ -26,6 +29,7 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	if id, phase := state.PhaseOf(r.Key); phase {
 		explainPhase(r, id)
 	}
+	explainArchive(r)
 	r.Message += lostLeaseText(r)
 	if n := len(r.InTheWay); n > 0 {
 		r.Message += fmt.Sprintf("; nothing was claimed, %d in the way: %s", n, strings.Join(r.InTheWay[:min(n, namedInText)], ", "))

@@ -100,7 +100,7 @@ func entryOf(b *state.Board, ref state.Ref) (*boardpb.Entry, *boardpb.Result) {
 		if e := b.EntryByRef(ref.String()); e != nil {
 			return e, nil
 		}
-		return nil, Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String()})
+		return nil, Explain(missingRecord(b, ref))
 	}
 	if _, r := readSpace(b, ref.Key); r != nil {
 		return nil, r

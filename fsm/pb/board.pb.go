@@ -551,6 +551,7 @@ const (
 	Kind_KIND_DELIVERED           Kind = 45 // a write of a file was applied
 	Kind_KIND_MEMBER_START        Kind = 46
 	Kind_KIND_MEMBER_END          Kind = 47
+	Kind_KIND_ARCHIVE             Kind = 48 // messages were archived; key: their digest, reason: the desk
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64
 	Kind_KIND_REFUSED        Kind = 65
@@ -607,6 +608,7 @@ var (
 		45: "KIND_DELIVERED",
 		46: "KIND_MEMBER_START",
 		47: "KIND_MEMBER_END",
+		48: "KIND_ARCHIVE",
 		64: "KIND_CONFLICT",
 		65: "KIND_REFUSED",
 		66: "KIND_FENCE_REJECTED",
@@ -659,6 +661,7 @@ var (
 		"KIND_DELIVERED":           45,
 		"KIND_MEMBER_START":        46,
 		"KIND_MEMBER_END":          47,
+		"KIND_ARCHIVE":             48,
 		"KIND_CONFLICT":            64,
 		"KIND_REFUSED":             65,
 		"KIND_FENCE_REJECTED":      66,
@@ -1628,6 +1631,7 @@ type Command struct {
 	//	*Command_DropConversation
 	//	*Command_ImportWatermarks
 	//	*Command_PostDigest
+	//	*Command_ArchiveMessages
 	//	*Command_FileView
 	//	*Command_FileCreate
 	//	*Command_FileStrReplace
@@ -2247,6 +2251,15 @@ func (x *Command) GetPostDigest() *PostDigest {
 	return nil
 }
 
+func (x *Command) GetArchiveMessages() *ArchiveMessages {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ArchiveMessages); ok {
+			return x.ArchiveMessages
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetFileView() *FileView {
 	if x != nil {
 		if x, ok := x.Op.(*Command_FileView); ok {
@@ -2585,6 +2598,10 @@ type Command_PostDigest struct {
 	PostDigest *PostDigest `protobuf:"bytes,135,opt,name=post_digest,json=postDigest,proto3,oneof"`
 }
 
+type Command_ArchiveMessages struct {
+	ArchiveMessages *ArchiveMessages `protobuf:"bytes,136,opt,name=archive_messages,json=archiveMessages,proto3,oneof"`
+}
+
 type Command_FileView struct {
 	// files
 	FileView *FileView `protobuf:"bytes,150,opt,name=file_view,json=fileView,proto3,oneof"`
@@ -2743,6 +2760,8 @@ func (*Command_DropConversation) isCommand_Op() {}
 func (*Command_ImportWatermarks) isCommand_Op() {}
 
 func (*Command_PostDigest) isCommand_Op() {}
+
+func (*Command_ArchiveMessages) isCommand_Op() {}
 
 func (*Command_FileView) isCommand_Op() {}
 
@@ -10226,7 +10245,7 @@ type Result struct {
 	Theirs         []string               `protobuf:"bytes,81,rep,name=theirs,proto3" json:"theirs,omitempty"`                                     // keys that others changed since version_read; at most 64
 	Overlap        []string               `protobuf:"bytes,82,rep,name=overlap,proto3" json:"overlap,omitempty"`                                   // those that the patch changes too; at most 64
 	Missing        []string               `protobuf:"bytes,83,rep,name=missing,proto3" json:"missing,omitempty"`                                   // dependencies, or expected keys, that are not there yet; at most 64
-	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                       // enqueue, purge
+	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                       // enqueue, purge, archive_messages
 	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                       // claim: the items that this one needed, with their results
 	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
 	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`              // a refused generation: how and when it ended
@@ -10687,7 +10706,7 @@ type Tally struct {
 	Existing       uint64                 `protobuf:"varint,2,opt,name=existing,proto3" json:"existing,omitempty"`                                   // items that had been posted before
 	Different      uint64                 `protobuf:"varint,3,opt,name=different,proto3" json:"different,omitempty"`                                 // those of them that had been posted with another value
 	FirstDifferent uint64                 `protobuf:"varint,4,opt,name=first_different,json=firstDifferent,proto3" json:"first_different,omitempty"` // the index of the first such item
-	Purged         uint64                 `protobuf:"varint,5,opt,name=purged,proto3" json:"purged,omitempty"`                                       // items
+	Purged         uint64                 `protobuf:"varint,5,opt,name=purged,proto3" json:"purged,omitempty"`                                       // items, or archived messages
 	PurgedResults  uint64                 `protobuf:"varint,6,opt,name=purged_results,json=purgedResults,proto3" json:"purged_results,omitempty"`    // keys that held results or partial work
 	PurgedBytes    uint64                 `protobuf:"varint,7,opt,name=purged_bytes,json=purgedBytes,proto3" json:"purged_bytes,omitempty"`
 	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"` // items and results that stay because unfinished items need them
@@ -12475,7 +12494,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xe7$\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xba%\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -12554,7 +12573,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11drop_conversation\x18\x85\x01 \x01(\v2$.raftboard.board.v1.DropConversationH\x00R\x10dropConversation\x12T\n" +
 	"\x11import_watermarks\x18\x86\x01 \x01(\v2$.raftboard.board.v1.ImportWatermarksH\x00R\x10importWatermarks\x12B\n" +
 	"\vpost_digest\x18\x87\x01 \x01(\v2\x1e.raftboard.board.v1.PostDigestH\x00R\n" +
-	"postDigest\x12<\n" +
+	"postDigest\x12Q\n" +
+	"\x10archive_messages\x18\x88\x01 \x01(\v2#.raftboard.board.v1.ArchiveMessagesH\x00R\x0farchiveMessages\x12<\n" +
 	"\tfile_view\x18\x96\x01 \x01(\v2\x1c.raftboard.board.v1.FileViewH\x00R\bfileView\x12B\n" +
 	"\vfile_create\x18\x97\x01 \x01(\v2\x1e.raftboard.board.v1.FileCreateH\x00R\n" +
 	"fileCreate\x12O\n" +
@@ -13597,7 +13617,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
 	"\x13LOOP_STATE_INACTIVE\x10\x02\x12\x14\n" +
-	"\x10LOOP_STATE_ENDED\x10\x03*\xff\a\n" +
+	"\x10LOOP_STATE_ENDED\x10\x03*\x91\b\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_APPEND\x10\x01\x12\f\n" +
@@ -13643,7 +13663,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vKIND_DIGEST\x10,\x12\x12\n" +
 	"\x0eKIND_DELIVERED\x10-\x12\x15\n" +
 	"\x11KIND_MEMBER_START\x10.\x12\x13\n" +
-	"\x0fKIND_MEMBER_END\x10/\x12\x11\n" +
+	"\x0fKIND_MEMBER_END\x10/\x12\x10\n" +
+	"\fKIND_ARCHIVE\x100\x12\x11\n" +
 	"\rKIND_CONFLICT\x10@\x12\x10\n" +
 	"\fKIND_REFUSED\x10A\x12\x17\n" +
 	"\x13KIND_FENCE_REJECTED\x10B\x12\r\n" +
@@ -13899,27 +13920,28 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*DropConversation)(nil), // 123: raftboard.board.v1.DropConversation
 	(*ImportWatermarks)(nil), // 124: raftboard.board.v1.ImportWatermarks
 	(*PostDigest)(nil),       // 125: raftboard.board.v1.PostDigest
-	(*FileView)(nil),         // 126: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 127: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 128: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 129: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 130: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 131: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 132: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 133: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 134: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 135: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 136: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 137: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 138: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 139: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 140: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 141: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 142: raftboard.board.v1.Watermark
-	(*File)(nil),             // 143: raftboard.board.v1.File
-	(*FileChange)(nil),       // 144: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 145: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 146: raftboard.board.v1.Member
+	(*ArchiveMessages)(nil),  // 126: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 127: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 128: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 129: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 130: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 131: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 132: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 133: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 134: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 135: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 136: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 137: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 138: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 139: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 140: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 141: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 142: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 143: raftboard.board.v1.Watermark
+	(*File)(nil),             // 144: raftboard.board.v1.File
+	(*FileChange)(nil),       // 145: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 146: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 147: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -13983,145 +14005,146 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	123, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
 	124, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
 	125, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	126, // 61: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	127, // 62: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	128, // 63: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	129, // 64: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	130, // 65: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	131, // 66: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	132, // 67: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	133, // 68: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	134, // 69: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	135, // 70: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	136, // 71: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	137, // 72: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	99,  // 73: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	16,  // 74: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	85,  // 75: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	85,  // 76: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	40,  // 77: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	41,  // 78: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 79: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 80: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 81: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 82: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 83: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	41,  // 84: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 85: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	45,  // 86: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	46,  // 87: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	55,  // 88: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 89: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	60,  // 90: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 91: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	76,  // 92: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	120, // 93: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	127, // 94: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	128, // 95: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	129, // 96: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	130, // 97: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	131, // 98: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	132, // 99: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	47,  // 100: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	49,  // 101: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	53,  // 102: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	66,  // 103: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	67,  // 104: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	4,   // 105: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	70,  // 106: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	71,  // 107: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 108: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 109: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	72,  // 110: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 111: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 112: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	71,  // 113: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 114: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 115: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	84,  // 116: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	138, // 117: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 118: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 119: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	89,  // 120: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	87,  // 121: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 122: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 123: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 124: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	92,  // 125: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	5,   // 126: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 127: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	94,  // 128: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 129: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 130: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	135, // 131: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	10,  // 132: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 133: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 134: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 135: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 136: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 137: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	100, // 138: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	99,  // 139: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 140: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	67,  // 141: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	10,  // 142: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 143: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	92,  // 144: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	104, // 145: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	94,  // 146: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	108, // 147: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	105, // 148: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 149: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	106, // 150: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	107, // 151: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	94,  // 152: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 153: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	139, // 154: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 155: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 156: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	101, // 157: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	85,  // 158: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	102, // 159: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	140, // 160: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	81,  // 161: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 162: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 163: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 164: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	116, // 165: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	110, // 166: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	86,  // 167: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	93,  // 168: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	95,  // 169: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	97,  // 170: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	98,  // 171: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	115, // 172: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	119, // 173: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	114, // 174: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	87,  // 175: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	88,  // 176: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	90,  // 177: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	103, // 178: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	118, // 179: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 180: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	81,  // 181: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 182: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	83,  // 183: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	113, // 184: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	112, // 185: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	81,  // 186: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	111, // 187: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	96,  // 188: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	141, // 189: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	142, // 190: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	143, // 191: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	144, // 192: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	145, // 193: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	146, // 194: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	195, // [195:195] is the sub-list for method output_type
-	195, // [195:195] is the sub-list for method input_type
-	195, // [195:195] is the sub-list for extension type_name
-	195, // [195:195] is the sub-list for extension extendee
-	0,   // [0:195] is the sub-list for field type_name
+	126, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	127, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	128, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	129, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	130, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	131, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	132, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	133, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	134, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	135, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	136, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	137, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	138, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	99,  // 74: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	16,  // 75: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	85,  // 76: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	85,  // 77: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	40,  // 78: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	41,  // 79: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 80: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 81: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 82: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 83: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 84: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	41,  // 85: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 86: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	45,  // 87: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	46,  // 88: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 89: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 90: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	60,  // 91: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 92: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	76,  // 93: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	120, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	128, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	129, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	130, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	131, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	132, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	133, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	47,  // 101: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	49,  // 102: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	53,  // 103: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	66,  // 104: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	67,  // 105: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	4,   // 106: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	70,  // 107: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	71,  // 108: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 109: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 110: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	72,  // 111: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 112: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 113: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	71,  // 114: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 115: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 116: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	84,  // 117: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	139, // 118: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 119: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 120: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	89,  // 121: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	87,  // 122: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 123: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 124: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 125: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	92,  // 126: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	5,   // 127: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 128: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	94,  // 129: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 130: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 131: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	136, // 132: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	10,  // 133: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 134: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 135: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 136: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 137: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 138: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	100, // 139: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	99,  // 140: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 141: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	67,  // 142: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	10,  // 143: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 144: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	92,  // 145: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	104, // 146: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	94,  // 147: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	108, // 148: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	105, // 149: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 150: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	106, // 151: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	107, // 152: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	94,  // 153: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 154: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	140, // 155: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 156: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 157: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	101, // 158: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	85,  // 159: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	102, // 160: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	141, // 161: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	81,  // 162: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 163: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 164: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 165: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	116, // 166: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	110, // 167: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	86,  // 168: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	93,  // 169: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	95,  // 170: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	97,  // 171: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	98,  // 172: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	115, // 173: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	119, // 174: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	114, // 175: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	87,  // 176: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	88,  // 177: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	90,  // 178: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	103, // 179: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	118, // 180: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 181: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	81,  // 182: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 183: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	83,  // 184: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	113, // 185: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	112, // 186: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	81,  // 187: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	111, // 188: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	96,  // 189: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	142, // 190: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	143, // 191: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	144, // 192: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	145, // 193: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	146, // 194: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	147, // 195: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	196, // [196:196] is the sub-list for method output_type
+	196, // [196:196] is the sub-list for method input_type
+	196, // [196:196] is the sub-list for extension type_name
+	196, // [196:196] is the sub-list for extension extendee
+	0,   // [0:196] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -14187,6 +14210,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_DropConversation)(nil),
 		(*Command_ImportWatermarks)(nil),
 		(*Command_PostDigest)(nil),
+		(*Command_ArchiveMessages)(nil),
 		(*Command_FileView)(nil),
 		(*Command_FileCreate)(nil),
 		(*Command_FileStrReplace)(nil),

@@ -795,8 +795,9 @@ func (x *Message) GetExecution() string {
 type Posted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Message       *Message               `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
-	Sidecar       *Sidecar               `protobuf:"bytes,2,opt,name=sidecar,proto3" json:"sidecar,omitempty"` // absent: nothing was found
-	Digest        *Digest                `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`   // of a summary
+	Sidecar       *Sidecar               `protobuf:"bytes,2,opt,name=sidecar,proto3" json:"sidecar,omitempty"`   // absent: nothing was found
+	Digest        *Digest                `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`     // of a summary
+	Archived      *Archived              `protobuf:"bytes,4,opt,name=archived,proto3" json:"archived,omitempty"` // the message was archived, and this record is its stub
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -852,6 +853,144 @@ func (x *Posted) GetDigest() *Digest {
 	return nil
 }
 
+func (x *Posted) GetArchived() *Archived {
+	if x != nil {
+		return x.Archived
+	}
+	return nil
+}
+
+// Archived marks a stub: an archived message without its text, kept because other records depend on it.
+type Archived struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        uint64                 `protobuf:"varint,1,opt,name=digest,proto3" json:"digest,omitempty"`          // the message that stands for it
+	Rev           uint64                 `protobuf:"varint,2,opt,name=rev,proto3" json:"rev,omitempty"`                // the commit that archived it
+	Removed       []uint64               `protobuf:"varint,3,rep,packed,name=removed,proto3" json:"removed,omitempty"` // on the last stub of that commit: the messages that left no stub, in order
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Archived) Reset() {
+	*x = Archived{}
+	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Archived) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Archived) ProtoMessage() {}
+
+func (x *Archived) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Archived.ProtoReflect.Descriptor instead.
+func (*Archived) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Archived) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *Archived) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+func (x *Archived) GetRemoved() []uint64 {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+// ArchiveMessages frees up to 256 messages that a digest covers (operator, feature level 2). ArchiveQuery
+// returns it together with those messages. Save them first: the board cannot bring them back.
+type ArchiveMessages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        uint64                 `protobuf:"varint,1,opt,name=digest,proto3" json:"digest,omitempty"`
+	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	Through       uint64                 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
+	SourceHash    []byte                 `protobuf:"bytes,4,opt,name=source_hash,json=sourceHash,proto3" json:"source_hash,omitempty"` // of the messages that the caller saved
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveMessages) Reset() {
+	*x = ArchiveMessages{}
+	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveMessages) ProtoMessage() {}
+
+func (x *ArchiveMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveMessages.ProtoReflect.Descriptor instead.
+func (*ArchiveMessages) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ArchiveMessages) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *ArchiveMessages) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *ArchiveMessages) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+func (x *ArchiveMessages) GetSourceHash() []byte {
+	if x != nil {
+		return x.SourceHash
+	}
+	return nil
+}
+
 // PostDigest adds a summary of a part of a conversation. What it is made from is named by its hash.
 type PostDigest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -868,7 +1007,7 @@ type PostDigest struct {
 
 func (x *PostDigest) Reset() {
 	*x = PostDigest{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -880,7 +1019,7 @@ func (x *PostDigest) String() string {
 func (*PostDigest) ProtoMessage() {}
 
 func (x *PostDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -893,7 +1032,7 @@ func (x *PostDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostDigest.ProtoReflect.Descriptor instead.
 func (*PostDigest) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PostDigest) GetDesk() string {
@@ -947,24 +1086,25 @@ func (x *PostDigest) GetPinned() []uint64 {
 
 // Digest is what a summary stands for.
 type Digest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Thread        uint64                 `protobuf:"varint,1,opt,name=thread,proto3" json:"thread,omitempty"`
-	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
-	Through       uint64                 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
-	Rows          uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
-	SourceHash    []byte                 `protobuf:"bytes,5,opt,name=source_hash,json=sourceHash,proto3" json:"source_hash,omitempty"`
-	Generation    uint64                 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"`    // 1, or one more than the highest it replaces
-	Evidence      []uint64               `protobuf:"varint,7,rep,packed,name=evidence,proto3" json:"evidence,omitempty"` // messages of the part that hold evidence, the newest 512
-	Pinned        []uint64               `protobuf:"varint,8,rep,packed,name=pinned,proto3" json:"pinned,omitempty"`
-	Replaces      []uint64               `protobuf:"varint,9,rep,packed,name=replaces,proto3" json:"replaces,omitempty"` // summaries of smaller parts
-	ProducedBy    string                 `protobuf:"bytes,10,opt,name=produced_by,json=producedBy,proto3" json:"produced_by,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Thread          uint64                 `protobuf:"varint,1,opt,name=thread,proto3" json:"thread,omitempty"`
+	From            uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
+	Through         uint64                 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
+	Rows            uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
+	SourceHash      []byte                 `protobuf:"bytes,5,opt,name=source_hash,json=sourceHash,proto3" json:"source_hash,omitempty"`
+	Generation      uint64                 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"`    // 1, or one more than the highest it replaces
+	Evidence        []uint64               `protobuf:"varint,7,rep,packed,name=evidence,proto3" json:"evidence,omitempty"` // messages of the part that hold evidence, the newest 512
+	Pinned          []uint64               `protobuf:"varint,8,rep,packed,name=pinned,proto3" json:"pinned,omitempty"`
+	Replaces        []uint64               `protobuf:"varint,9,rep,packed,name=replaces,proto3" json:"replaces,omitempty"` // summaries of smaller parts
+	ProducedBy      string                 `protobuf:"bytes,10,opt,name=produced_by,json=producedBy,proto3" json:"produced_by,omitempty"`
+	EvidenceOmitted uint64                 `protobuf:"varint,11,opt,name=evidence_omitted,json=evidenceOmitted,proto3" json:"evidence_omitted,omitempty"` // older messages with evidence; the summaries in `replaces` name them
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Digest) Reset() {
 	*x = Digest{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1116,7 @@ func (x *Digest) String() string {
 func (*Digest) ProtoMessage() {}
 
 func (x *Digest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1129,7 @@ func (x *Digest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digest.ProtoReflect.Descriptor instead.
 func (*Digest) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Digest) GetThread() uint64 {
@@ -1062,6 +1202,13 @@ func (x *Digest) GetProducedBy() string {
 	return ""
 }
 
+func (x *Digest) GetEvidenceOmitted() uint64 {
+	if x != nil {
+		return x.EvidenceOmitted
+	}
+	return 0
+}
+
 // CommitDelta accepts what a participant was shown: nothing of it is shown again. The token is of a
 // delta or a projection, and holds for one commit.
 type CommitDelta struct {
@@ -1073,7 +1220,7 @@ type CommitDelta struct {
 
 func (x *CommitDelta) Reset() {
 	*x = CommitDelta{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1232,7 @@ func (x *CommitDelta) String() string {
 func (*CommitDelta) ProtoMessage() {}
 
 func (x *CommitDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1245,7 @@ func (x *CommitDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDelta.ProtoReflect.Descriptor instead.
 func (*CommitDelta) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CommitDelta) GetToken() string {
@@ -1120,7 +1267,7 @@ type NotePresent struct {
 
 func (x *NotePresent) Reset() {
 	*x = NotePresent{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1279,7 @@ func (x *NotePresent) String() string {
 func (*NotePresent) ProtoMessage() {}
 
 func (x *NotePresent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1292,7 @@ func (x *NotePresent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotePresent.ProtoReflect.Descriptor instead.
 func (*NotePresent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NotePresent) GetDesk() string {
@@ -1180,7 +1327,7 @@ type DropConversation struct {
 
 func (x *DropConversation) Reset() {
 	*x = DropConversation{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1339,7 @@ func (x *DropConversation) String() string {
 func (*DropConversation) ProtoMessage() {}
 
 func (x *DropConversation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1352,7 @@ func (x *DropConversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropConversation.ProtoReflect.Descriptor instead.
 func (*DropConversation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DropConversation) GetDesk() string {
@@ -1232,7 +1379,7 @@ type ImportWatermarks struct {
 
 func (x *ImportWatermarks) Reset() {
 	*x = ImportWatermarks{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1391,7 @@ func (x *ImportWatermarks) String() string {
 func (*ImportWatermarks) ProtoMessage() {}
 
 func (x *ImportWatermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1404,7 @@ func (x *ImportWatermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportWatermarks.ProtoReflect.Descriptor instead.
 func (*ImportWatermarks) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportWatermarks) GetWatermarks() []*Watermark {
@@ -1282,7 +1429,7 @@ type Watermark struct {
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1294,7 +1441,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1307,7 +1454,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Watermark) GetPrincipal() string {
@@ -1409,11 +1556,22 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x04t_ms\x18\f \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\r \x01(\x03R\x06wallMs\x12\x10\n" +
 	"\x03rev\x18\x0e \x01(\x04R\x03rev\x12\x1c\n" +
-	"\texecution\x18\x0f \x01(\tR\texecution\"\xaa\x01\n" +
+	"\texecution\x18\x0f \x01(\tR\texecution\"\xe4\x01\n" +
 	"\x06Posted\x125\n" +
 	"\amessage\x18\x01 \x01(\v2\x1b.raftboard.board.v1.MessageR\amessage\x125\n" +
 	"\asidecar\x18\x02 \x01(\v2\x1b.raftboard.board.v1.SidecarR\asidecar\x122\n" +
-	"\x06digest\x18\x03 \x01(\v2\x1a.raftboard.board.v1.DigestR\x06digest\"\xb3\x01\n" +
+	"\x06digest\x18\x03 \x01(\v2\x1a.raftboard.board.v1.DigestR\x06digest\x128\n" +
+	"\barchived\x18\x04 \x01(\v2\x1c.raftboard.board.v1.ArchivedR\barchived\"N\n" +
+	"\bArchived\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\x04R\x06digest\x12\x10\n" +
+	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x18\n" +
+	"\aremoved\x18\x03 \x03(\x04R\aremoved\"x\n" +
+	"\x0fArchiveMessages\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\x04R\x06digest\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x18\n" +
+	"\athrough\x18\x03 \x01(\x04R\athrough\x12\x1f\n" +
+	"\vsource_hash\x18\x04 \x01(\fR\n" +
+	"sourceHash\"\xb3\x01\n" +
 	"\n" +
 	"PostDigest\x12\x12\n" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x16\n" +
@@ -1423,7 +1581,7 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\vsource_hash\x18\x05 \x01(\fR\n" +
 	"sourceHash\x12\x12\n" +
 	"\x04text\x18\x06 \x01(\tR\x04text\x12\x16\n" +
-	"\x06pinned\x18\a \x03(\x04R\x06pinned\"\x94\x02\n" +
+	"\x06pinned\x18\a \x03(\x04R\x06pinned\"\xbf\x02\n" +
 	"\x06Digest\x12\x16\n" +
 	"\x06thread\x18\x01 \x01(\x04R\x06thread\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x18\n" +
@@ -1439,7 +1597,8 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\breplaces\x18\t \x03(\x04R\breplaces\x12\x1f\n" +
 	"\vproduced_by\x18\n" +
 	" \x01(\tR\n" +
-	"producedBy\"#\n" +
+	"producedBy\x12)\n" +
+	"\x10evidence_omitted\x18\v \x01(\x04R\x0fevidenceOmitted\"#\n" +
 	"\vCommitDelta\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\"U\n" +
 	"\vNotePresent\x12\x12\n" +
@@ -1497,7 +1656,7 @@ func file_fsm_pb_transcript_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_transcript_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_fsm_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_fsm_pb_transcript_proto_goTypes = []any{
 	(MessageKind)(0),         // 0: raftboard.board.v1.MessageKind
 	(AuthorKind)(0),          // 1: raftboard.board.v1.AuthorKind
@@ -1509,13 +1668,15 @@ var file_fsm_pb_transcript_proto_goTypes = []any{
 	(*Post)(nil),             // 7: raftboard.board.v1.Post
 	(*Message)(nil),          // 8: raftboard.board.v1.Message
 	(*Posted)(nil),           // 9: raftboard.board.v1.Posted
-	(*PostDigest)(nil),       // 10: raftboard.board.v1.PostDigest
-	(*Digest)(nil),           // 11: raftboard.board.v1.Digest
-	(*CommitDelta)(nil),      // 12: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 13: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 14: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 15: raftboard.board.v1.ImportWatermarks
-	(*Watermark)(nil),        // 16: raftboard.board.v1.Watermark
+	(*Archived)(nil),         // 10: raftboard.board.v1.Archived
+	(*ArchiveMessages)(nil),  // 11: raftboard.board.v1.ArchiveMessages
+	(*PostDigest)(nil),       // 12: raftboard.board.v1.PostDigest
+	(*Digest)(nil),           // 13: raftboard.board.v1.Digest
+	(*CommitDelta)(nil),      // 14: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 15: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 16: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 17: raftboard.board.v1.ImportWatermarks
+	(*Watermark)(nil),        // 18: raftboard.board.v1.Watermark
 }
 var file_fsm_pb_transcript_proto_depIdxs = []int32{
 	1,  // 0: raftboard.board.v1.Author.kind:type_name -> raftboard.board.v1.AuthorKind
@@ -1528,13 +1689,14 @@ var file_fsm_pb_transcript_proto_depIdxs = []int32{
 	0,  // 7: raftboard.board.v1.Message.kind:type_name -> raftboard.board.v1.MessageKind
 	8,  // 8: raftboard.board.v1.Posted.message:type_name -> raftboard.board.v1.Message
 	6,  // 9: raftboard.board.v1.Posted.sidecar:type_name -> raftboard.board.v1.Sidecar
-	11, // 10: raftboard.board.v1.Posted.digest:type_name -> raftboard.board.v1.Digest
-	16, // 11: raftboard.board.v1.ImportWatermarks.watermarks:type_name -> raftboard.board.v1.Watermark
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	13, // 10: raftboard.board.v1.Posted.digest:type_name -> raftboard.board.v1.Digest
+	10, // 11: raftboard.board.v1.Posted.archived:type_name -> raftboard.board.v1.Archived
+	18, // 12: raftboard.board.v1.ImportWatermarks.watermarks:type_name -> raftboard.board.v1.Watermark
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_transcript_proto_init() }
@@ -1552,7 +1714,7 @@ func file_fsm_pb_transcript_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_transcript_proto_rawDesc), len(file_fsm_pb_transcript_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   14,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -19,6 +19,7 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	then.Phases("", func(id string, p *boardpb.Phase) bool { then.PhaseData(id, p.Version); return true })
 	then.PhaseConflicts(func(*boardpb.PhaseConflict) bool { return true })
 	then.Files()
+	then.messages.ascend("", then.at, func(_ string, p *boardpb.Posted) bool { then.NeedText(p); return true })
 	execution := then.Execution()
 	if lack = then.Lack(); lack > 0 {
 		return lack

@@ -37,6 +37,10 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 		return n >= 6
 	case "ClaimNext":
 		return n >= 5
+	case "Posted":
+		return n >= 4
+	case "Digest":
+		return n >= 11
 	case "Usage":
 		return n >= 8
 	}

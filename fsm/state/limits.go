@@ -27,6 +27,10 @@ const (
 	MaxReceipts            = 1024     // of one command
 	MaxMessageBytes        = 64 << 10 // of what a message says
 	MaxDigestChars         = 4000
+	MaxTraces              = 16   // deliberation lines of one message that count
+	MaxTraceCites          = 64   // messages that one such line cites
+	MaxMentions            = 50   // names that one message notifies
+	ArchivePerStep         = 256  // messages that one step of archiving looks at
 	MaxSidecar             = 64   // traces, mentions and parts that are given with a message, of each
 	MaxReaders             = 32   // of one record
 	MaxReadPairs           = 4096 // of reader and author, counted one by one

@@ -41,6 +41,7 @@ func DeskOf(name string) string {
 func deskOrder(desk string) string          { return "d" + desk + "\x00" } // all of a desk
 func chatOrder(desk string) string          { return "t" + desk + "\x00" } // without events and digests
 func channelOrder(desk string) string       { return "c" + desk + "\x00" } // what opens a thread, and the first reply to it
+func threadOrder(desk string) string        { return "l" + desk + "\x00" } // the latest reply of each thread
 func replyOrder(to uint64) string           { return "r" + revKey(to, "") }
 func supersedeOrder(of uint64) string       { return "s" + revKey(of, "") } // what takes it back
 func placeIn(order string, n uint64) string { return order + revKey(n, "") }
@@ -80,12 +81,8 @@ func (x *Txn) MessageEntry(ref string) *boardpb.Entry {
 }
 
 // HasDesk tells whether anything was said on a desk.
-func (x *Txn) HasDesk(desk string) (has bool) {
-	x.b.said.Ascend(deskOrder(desk), func(at string) bool {
-		has = strings.HasPrefix(at, deskOrder(desk))
-		return false
-	})
-	return has || slices.ContainsFunc(x.messages.list, func(ch stagedChange[*boardpb.Posted]) bool { return ch.v.Message.Desk == desk })
+func (x *Txn) HasDesk(desk string) bool {
+	return anyWithPrefix(&x.b.said, deskOrder(desk)) || slices.ContainsFunc(x.messages.list, func(ch stagedChange[*boardpb.Posted]) bool { return ch.v.Message.Desk == desk })
 }
 
 // PutMessage adds a message. Its number, its place among replies, who and when are filled in here.
@@ -140,14 +137,21 @@ func MessageBytes(p *boardpb.Posted) uint64 {
 	for _, part := range p.Sidecar.GetParts() {
 		n += len(part)
 	}
-	n += 8 * (len(p.Digest.GetEvidence()) + len(p.Digest.GetPinned()) + len(p.Digest.GetReplaces()))
+	n += 8 * (len(p.Digest.GetEvidence()) + len(p.Digest.GetPinned()) + len(p.Digest.GetReplaces()) + len(p.Archived.GetRemoved()))
 	return uint64(n)
 }
 
 func (x *Txn) commitMessages(at uint64) {
 	commitPlain(x, at, &x.messages, &x.b.messages, (*encoder).posted)
-	for i := range x.messages.list {
-		x.b.followMessage(x.messages.list[i].v)
+	for _, ch := range x.messages.list {
+		switch {
+		case ch.drop:
+			x.b.unindexMessage(ch.v.Message)
+		case ch.v.Archived != nil: // a stub keeps its places
+			x.b.indexStep(ch.v)
+		default:
+			x.b.followMessage(ch.v)
+		}
 	}
 }
 
@@ -167,6 +171,10 @@ func (b *board) followMessage(p *boardpb.Posted) {
 	if chat && (m.Parent == 0 || m.Nth == 1 && b.message(m.Parent).GetMessage().GetParent() == 0) {
 		b.said.Insert(placeIn(channelOrder(m.Desk), m.Sequence))
 	}
+	if chat && m.Parent > 0 && b.message(m.Parent).GetMessage().GetParent() == 0 {
+		b.indexLatestReply(m)
+	}
+	b.indexStep(p)
 	b.followSummary(p)
 	EachSuperseded(p, func(n uint64) {
 		if MaySupersede(m, b.message(n).GetMessage()) {
@@ -174,6 +182,39 @@ func (b *board) followMessage(p *boardpb.Posted) {
 		}
 	})
 	b.cite(messageEntry(m), true)
+}
+
+// indexLatestReply puts a reply in the place of the previous one of its thread.
+func (b *board) indexLatestReply(m *boardpb.Message) {
+	order, previous := replyOrder(m.Parent), uint64(0)
+	b.said.Descend(placeIn(order, m.Sequence-1), func(at string) bool {
+		number, is := strings.CutPrefix(at, order)
+		if is {
+			previous, _ = splitRevKey(number)
+		}
+		return is && b.message(previous).Message.Kind != boardpb.MessageKind_MESSAGE_KIND_CHAT
+	})
+	b.said.Delete(placeIn(threadOrder(m.Desk), previous))
+	b.said.Insert(placeIn(threadOrder(m.Desk), m.Sequence))
+}
+
+// LatestReplies is Desk of the latest reply in each thread. The index describes the whole board as it is
+// now, so a read of an earlier rev or of one execution walks the desk.
+func (b *Board) LatestReplies(desk string, before uint64, each func(p *boardpb.Posted) bool) {
+	if b.past == nil && b.execution == "" {
+		b.back(threadOrder(desk), before, each)
+		return
+	}
+	seen := map[uint64]bool{}
+	b.Chat(desk, 0, func(p *boardpb.Posted) bool {
+		m := p.Message
+		if m.Parent == 0 || seen[m.Parent] || !b.Shows(p) {
+			return true
+		}
+		seen[m.Parent] = true
+		root := b.Message(m.Parent)
+		return before > 0 && m.Sequence >= before || root == nil || root.Message.Parent > 0 || each(p)
+	})
 }
 
 // EachSuperseded calls each for the messages that one says it supersedes.
@@ -290,12 +331,7 @@ func conversation(said *btree.Set[string], desk string, thread, after uint64, me
 			return
 		}
 	}
-	said.Ascend(placeIn(order, after+1), func(at string) bool {
-		number, is := strings.CutPrefix(at, order)
-		if !is {
-			return false
-		}
-		n, _ := splitRevKey(number)
+	ascendNumbers(said, order, after+1, func(n uint64) bool {
 		p := message(n)
 		return p != nil && each(p)
 	})
@@ -339,16 +375,7 @@ func (b *Board) SupersededBy(sequence uint64) (by uint64) {
 // Superseding calls each for the messages that took back what one said, all or a part of it, the
 // oldest first.
 func (b *Board) Superseding(sequence uint64, each func(p *boardpb.Posted) bool) {
-	if b.said == nil {
-		return
-	}
-	order := supersedeOrder(sequence)
-	b.said.Ascend(order, func(at string) bool {
-		number, is := strings.CutPrefix(at, order)
-		if !is {
-			return false
-		}
-		n, _ := splitRevKey(number)
+	ascendNumbers(b.said, supersedeOrder(sequence), 0, func(n uint64) bool {
 		p := b.Message(n)
 		return p != nil && each(p)
 	})
@@ -382,6 +409,10 @@ func (e *encoder) posted(board string, v *boardpb.Posted) Sum {
 	e.flag(v.Digest != nil)
 	if v.Digest != nil {
 		e.message(v.Digest, nil)
+	}
+	if v.Archived != nil {
+		e.added(4, 1)
+		e.message(v.Archived, nil)
 	}
 	return e.sum()
 }

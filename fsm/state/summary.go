@@ -11,7 +11,11 @@ import (
 
 // The summaries of a conversation that no wider one replaces, by where they begin. They do not
 // overlap: a wider one takes up those that it meets.
-func summaryOrder(desk string, thread uint64) string { return "g" + desk + "\x00" + revKey(thread, "") }
+func summaryOrder(desk string, thread uint64) string {
+	return summaryPrefix + desk + "\x00" + revKey(thread, "")
+}
+
+const summaryPrefix = "g"
 
 func (b *board) followSummary(p *boardpb.Posted) {
 	d := p.Digest
@@ -44,6 +48,38 @@ func summaries(said *btree.Set[string], desk string, thread, upTo uint64, each f
 // it, as they were before this Txn, the last first.
 func (x *Txn) Summaries(desk string, thread, upTo uint64, each func(p *boardpb.Posted) bool) {
 	summaries(&x.b.said, desk, thread, upTo, func(n uint64) bool { return each(x.Message(n)) })
+}
+
+// SummaryOf is that of a Board, before this Txn.
+func (x *Txn) SummaryOf(desk string, thread, sequence uint64) (found *boardpb.Posted) {
+	x.Summaries(desk, thread, sequence, func(p *boardpb.Posted) bool {
+		if sequence <= p.Digest.Through {
+			found = p
+		}
+		return false
+	})
+	return found
+}
+
+// SummariesFrom calls each for the widest summaries of all conversations, by desk, thread and range. It
+// starts at a given summary or the one that replaced it, or with nil at the first.
+func (b *Board) SummariesFrom(start *boardpb.Posted, each func(p *boardpb.Posted) bool) {
+	if b.said == nil {
+		return
+	}
+	from := summaryPrefix
+	if d := start.GetDigest(); d != nil {
+		widest := b.SummaryOf(start.Message.Desk, d.Thread, d.From)
+		from = placeIn(summaryOrder(start.Message.Desk, d.Thread), widest.GetDigest().GetFrom())
+	}
+	b.said.Ascend(from, func(at string) bool {
+		if !strings.HasPrefix(at, summaryPrefix) {
+			return false
+		}
+		n, _ := splitRevKey(at[len(at)-8:])
+		p := b.Message(n)
+		return p == nil || each(p)
+	})
 }
 
 // SummaryOf is the widest summary that stands for a message of a conversation, or nil. The last one

@@ -28,6 +28,8 @@ type Citation struct {
 	Meaning Meaning
 	By      uint64
 	Row     *Row
+
+	Archived bool // its text has left the board
 }
 
 // ResolveCitation tells what a citation means to somebody who was shown what the query asks for. It
@@ -35,16 +37,21 @@ type Citation struct {
 func ResolveCitation(b *state.Board, q Query, sequence uint64) (Citation, *boardpb.Result) {
 	page, r := Project(b, q)
 	p := b.Message(sequence)
+	if step := b.RemovalOf(sequence); r == nil && step != nil {
+		return Citation{Meaning: Digested, By: digestFor(b, step).Message.Sequence, Archived: true}, nil
+	}
 	if r != nil || p == nil {
 		return Citation{Meaning: NeverExisted}, r
 	}
 	row := rowOf(b, p)
-	c := Citation{Row: &row}
+	c := Citation{Row: &row, Archived: p.Archived != nil}
 	digest := b.SummaryOf(state.DeskOf(q.Desk), q.Thread, sequence)
 	switch {
-	case !belongs(b, p, state.DeskOf(q.Desk), q.Thread):
+	case c.Archived && row.SupersededBy == 0:
+		c.Meaning, c.By = Digested, digestFor(b, p).Message.Sequence
+	case !c.Archived && !belongs(b, p, state.DeskOf(q.Desk), q.Thread):
 		c.Meaning = OtherConversation
-	case p.Message.Kind == event:
+	case !c.Archived && p.Message.Kind == event:
 		c.Meaning = AnEvent
 	case row.SupersededBy > 0:
 		c.Meaning, c.By = Superseded, row.SupersededBy

@@ -37,6 +37,7 @@ type DeltaQuery struct {
 	Desk        string
 	Thread      uint64
 	Before      uint64 // a message that the participant knows; 0: up to the newest
+	CatchUp     bool   // deliver a gap of any size in pages, instead of answering GapTooLarge
 }
 
 // DeltaOf proposes a delta and changes nothing: until its token is committed, it is the same again,
@@ -45,6 +46,9 @@ type DeltaQuery struct {
 func DeltaOf(b *state.Board, q DeltaQuery) (Delta, *boardpb.Result) {
 	if r := board.CheckDesk(q.Desk); r != nil {
 		return Delta{}, r
+	}
+	if b.RemovalOf(q.Thread) != nil {
+		return Delta{}, board.Explain(board.MissingMessage(b, q.Thread))
 	}
 	desk := state.DeskOf(q.Desk)
 	all, newest := b.Watermarks(q.Participant), b.LastMessage()
@@ -65,7 +69,7 @@ func DeltaOf(b *state.Board, q DeltaQuery) (Delta, *boardpb.Result) {
 	if to == mark.Sequence {
 		return Delta{}, nil
 	}
-	return unseen(b, mark, to, exclusive), nil
+	return unseen(b, mark, to, exclusive, q.CatchUp), nil
 }
 
 // upTo is where a watermark goes. It never passes the newest message, or the next one would not be
@@ -77,26 +81,41 @@ func upTo(before, newest uint64) (to uint64, exclusive bool) {
 	return before, true
 }
 
-// unseen collects the messages of a conversation behind a watermark.
-func unseen(b *state.Board, mark *boardpb.Watermark, to uint64, exclusive bool) Delta {
+// unseen collects the messages of a conversation behind a watermark. It delivers the digest in the place
+// of archived ones, even if the participant knows the stub: it may not know those that left none.
+func unseen(b *state.Board, mark *boardpb.Watermark, to uint64, exclusive, catchUp bool) Delta {
 	d, looked, bytes := Delta{}, 0, 0
+	reached, digests := mark.Sequence, map[*boardpb.Posted]bool{}
 	see := func(p *boardpb.Posted) bool {
 		n := p.Message.Sequence
-		if n > to || n == to && exclusive {
+		if n > to || n == to && exclusive && p.Archived == nil {
 			return false
 		}
 		if looked++; looked > scanLimit {
-			d = Delta{Why: GapTooLarge}
+			if d.More = true; !catchUp {
+				d = Delta{Why: GapTooLarge}
+			}
 			return false
 		}
-		if _, known := slices.BinarySearch(mark.PresentAbove, n); known || p.Message.Kind != chat || d.More {
-			return true
+		if d.More {
+			return !catchUp // go on to see how much there is
 		}
-		if bytes += proto.Size(p); bytes > pageBytes && len(d.Rows) > 0 {
-			d.More = true // and go on to see how much there is
-			return true
+		_, skip := slices.BinarySearch(mark.PresentAbove, n)
+		switch {
+		case p.Message.Kind != chat:
+			skip = true
+		case p.Archived != nil:
+			p = digestFor(b, p)
+			skip, digests[p] = digests[p], true
 		}
-		d.Rows = append(d.Rows, rowOf(b, p))
+		if !skip {
+			if bytes += proto.Size(p); bytes > pageBytes && len(d.Rows) > 0 {
+				d.More = true
+				return true
+			}
+			d.Rows = append(d.Rows, rowOf(b, p))
+		}
+		reached = n
 		return true
 	}
 	b.Since(mark.Desk, mark.Thread, mark.Sequence, see)
@@ -104,7 +123,7 @@ func unseen(b *state.Board, mark *boardpb.Watermark, to uint64, exclusive bool) 
 		return d
 	}
 	if d.More {
-		to = d.Rows[len(d.Rows)-1].Posted.Message.Sequence
+		to = reached
 	}
 	d.Token = board.Token{Desk: mark.Desk, Thread: mark.Thread, Sequence: to, Version: mark.Version}.String()
 	return d
@@ -149,7 +168,7 @@ func commitDelta(x *state.Txn, o *boardpb.CommitDelta) *boardpb.Result {
 	case t.Sequence < mark.GetSequence():
 		return &boardpb.Result{Code: boardpb.Code_CODE_WATERMARK_REGRESSION, Got: t.Sequence, Limit: mark.Sequence}
 	case mark == nil && t.Thread > 0 && x.Message(t.Thread).GetMessage().GetDesk() != t.Desk:
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(t.Thread)}
+		return board.MissingMessage(x, t.Thread)
 	case mark == nil:
 		if n := len(x.Watermarks(who)); n >= state.MaxConversations {
 			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_MANY_CONVERSATIONS, Got: uint64(n) + 1, Limit: state.MaxConversations}
@@ -179,7 +198,7 @@ func notePresent(x *state.Txn, o *boardpb.NotePresent) *boardpb.Result {
 	at, known := slices.BinarySearch(mark.PresentAbove, o.Sequence)
 	switch {
 	case x.Message(o.Sequence).GetMessage().GetDesk() != desk:
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(o.Sequence)}
+		return board.MissingMessage(x, o.Sequence)
 	case known || o.Sequence <= mark.Sequence:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Version: mark.Version}
 	case len(mark.PresentAbove) == state.MaxPresent:

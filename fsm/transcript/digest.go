@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"unicode/utf8"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -31,6 +32,8 @@ type material struct {
 	evidence []uint64
 	replaces []uint64
 	height   uint64 // generation of the highest of those
+	omitted  uint64 // messages with evidence that those digests do not name
+	bytes    uint64 // of the messages that no digest covered before
 }
 
 // take adds a message, or the digest that stands for it.
@@ -42,11 +45,13 @@ func (m *material) take(p, digest *boardpb.Posted) {
 	case digest != nil:
 		d := digest.Digest
 		m.source.Add(digest)
+		m.omitted += d.EvidenceOmitted
 		m.rows, m.last, m.height = m.rows+d.Rows, d.Through, max(m.height, d.Generation)
 		m.evidence, m.replaces = append(m.evidence, d.Evidence...), append(m.replaces, digest.Message.Sequence)
 	default:
 		m.source.Add(p)
 		m.rows++
+		m.bytes += state.MessageBytes(p)
 		if slices.ContainsFunc(p.Sidecar.GetTraces(), func(t *boardpb.Trace) bool { return t.Kind == evidence }) {
 			m.evidence = append(m.evidence, n)
 		}
@@ -94,10 +99,13 @@ func postDigest(x *state.Txn, o *boardpb.PostDigest) *boardpb.Result {
 	}
 	d := &boardpb.Digest{Thread: o.Thread, From: o.From, Through: o.Through, Rows: m.rows, SourceHash: o.SourceHash, Generation: m.height + 1,
 		Evidence: m.evidence[max(0, len(m.evidence)-evidenceMost):], Pinned: o.Pinned, Replaces: m.replaces, ProducedBy: board.Caller(x)}
+	if x.AtLevel(state.Level2) {
+		d.EvidenceOmitted = m.omitted + uint64(len(m.evidence)-len(d.Evidence))
+	}
 	said := &boardpb.Posted{Digest: d, Message: &boardpb.Message{Desk: desk, Kind: summary, Content: o.Text,
 		Author: &boardpb.Author{Kind: boardpb.AuthorKind_AUTHOR_KIND_SYSTEM, Id: digestProduct}}}
 	key := state.MessageKey(x.NextSequence())
-	if r := board.RoomFor(x, key, state.MessageBytes(said)); r != nil {
+	if r := board.RoomForDigest(x, key, state.MessageBytes(said), m.bytes); r != nil {
 		return r
 	}
 	x.PutMessage(said)
@@ -141,18 +149,6 @@ func PlanDigest(b *state.Board, desk string, thread uint64, after, chars *uint64
 		return plan, r
 	}
 	desk = state.DeskOf(desk)
-	var rows []*boardpb.Posted
-	b.Since(desk, thread, b.LastSummary(desk, thread).GetDigest().GetThrough(), func(p *boardpb.Posted) bool {
-		if p.Message.Kind == chat {
-			rows = append(rows, p)
-		}
-		return len(rows) < scanLimit
-	})
-	rows = rows[:max(0, len(rows)-keepLive)]
-	size := uint64(0)
-	for _, p := range rows {
-		size += uint64(len([]rune(p.Message.Content)))
-	}
 	most, large := uint64(foldAfter), uint64(foldChars)
 	if after != nil {
 		most = *after
@@ -160,7 +156,21 @@ func PlanDigest(b *state.Board, desk string, thread uint64, after, chars *uint64
 	if chars != nil {
 		large = *chars
 	}
-	plan.Due = most > 0 && uint64(len(rows)) > most || large > 0 && size > large
+	var rows []*boardpb.Posted
+	size := uint64(0)
+	b.Since(desk, thread, b.LastSummary(desk, thread).GetDigest().GetThrough(), func(p *boardpb.Posted) bool {
+		if p.Message.Kind != chat {
+			return true
+		}
+		rows = append(rows, p)
+		old := len(rows) - keepLive
+		if old > 0 {
+			size += uint64(utf8.RuneCountInString(rows[old-1].Message.Content))
+			plan.Due = most > 0 && uint64(old) > most || large > 0 && size > large
+		}
+		return old < stepMost || !plan.Due && (most > 0 || large > 0)
+	})
+	rows = rows[:max(0, len(rows)-keepLive)]
 	m := material{}
 	for _, p := range rows[:min(len(rows), stepMost)] {
 		m.take(p, nil)

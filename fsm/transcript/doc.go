@@ -3,7 +3,7 @@
 // A message belongs to a desk, answers an earlier one or none, and is never changed. Its number
 // rises over all desks. A conversation is what is said on a desk, or under one message of it. Who
 // was shown how much of one is a watermark, and a delta is the rest. A digest is a message too: it is
-// shown in the place of others, and they stay.
+// shown in the place of others, and they stay until an operator archives them.
 //
 // Some lines of a message take part in a deliberation: "!support #cache ^12 it is slow". They are
 // its traces, read once, when it is posted, and kept beside it. What a room thinks is never

@@ -37,17 +37,19 @@ type Step struct {
 	Blind   bool   // it may not see what was said since the episode began: it speaks for the first time
 }
 
-// Heard is how many messages each agent wrote on a desk behind one message and up to another, of the
-// newest 2,048. It answers bad_request for a message that was not yet said.
+// Heard is how many messages each agent wrote on a desk behind one message and up to another. It answers
+// bad_request for a message that was not yet said, and compacted if some of them were archived.
 func Heard(b *state.Board, desk string, after, at uint64) ([]Turn, *boardpb.Result) {
 	if last := b.LastMessage(); after > last {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "episode/after", Got: after, Limit: last,
 			Message: fmt.Sprintf("episode/after: %d, and the newest message is %d", after, last), Hint: "name the message that it began behind"}
 	}
+	if n := b.LastRemoved(state.DeskOf(desk), after+1, at); n > 0 {
+		return nil, reachesArchive(n, fmt.Sprintf("begin the episode later: --since %d", n))
+	}
 	var room Room
-	looked := 0
 	b.Chat(state.DeskOf(desk), at+1, func(p *boardpb.Posted) bool {
-		if looked++; looked > scanLimit || p.Message.Sequence <= after {
+		if p.Message.Sequence <= after {
 			return false
 		}
 		if b.Shows(p) && isAgent(p.Message) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 
 	"google.golang.org/protobuf/proto"
 
@@ -38,6 +39,8 @@ type Room struct {
 	At    uint64 // the newest message; 0: nothing was said
 	Said  []Said
 	Turns []Turn // in the order of their first message
+
+	turnOf map[string]int // by agent, its place in Turns
 }
 
 // Listen reads the newest message up to `at`, 0 being the newest of all, and as many before it as
@@ -46,6 +49,9 @@ type Room struct {
 func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *boardpb.Result) {
 	if r := firstRefused(board.CheckDesk(desk), checkWindow(window)); r != nil {
 		return room, r
+	}
+	if b.RemovalOf(at).GetMessage().GetDesk() == state.DeskOf(desk) {
+		return room, reachesArchive(at, hintLater)
 	}
 	if last := b.LastMessage(); at > last {
 		return room, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "at", Got: at, Limit: last,
@@ -63,6 +69,9 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 		}
 		return uint64(len(rows)) < most
 	})
+	if r := checkComplete(b, state.DeskOf(desk), at, rows, uint64(len(rows)) == most); r != nil {
+		return room, r
+	}
 	for i := len(rows) - 1; i >= 0; i-- {
 		m := rows[i].Message
 		room.Said = append(room.Said, saidIn(rows[i], uint64(i))...)
@@ -73,6 +82,31 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 	}
 	room.Said = append(room.Said, takenBack(b, room)...)
 	return room, nil
+}
+
+const hintLater = "ask about a later message, or leave --at out"
+
+// checkComplete refuses a window from which archiving removed messages, because a fold over the rest
+// could come to another result. The rows are the newest first.
+func checkComplete(b *state.Board, desk string, at uint64, rows []*boardpb.Posted, full bool) *boardpb.Result {
+	from := uint64(0)
+	if full {
+		from = rows[len(rows)-1].Message.Sequence
+	}
+	b.NeedMessages(desk, from)
+	removed := b.LastRemoved(desk, from, cmp.Or(at, math.MaxUint64))
+	if removed == 0 {
+		return nil
+	}
+	if newer := sort.Search(len(rows), func(i int) bool { return rows[i].Message.Sequence < removed }); newer > 1 {
+		return reachesArchive(removed, fmt.Sprintf("ask for fewer messages: --window %d", newer-1))
+	}
+	return reachesArchive(removed, hintLater)
+}
+
+func reachesArchive(removed uint64, hint string) *boardpb.Result {
+	key := state.MessageKey(removed)
+	return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Message: "the answer depends on " + key + ", which was archived", Hint: hint}
 }
 
 func isAgent(m *boardpb.Message) bool {
@@ -89,10 +123,10 @@ func saidIn(p *boardpb.Posted, age uint64) (all []Said) {
 
 // takenBack is what a room cites of earlier messages that were taken back, and what did that. It is
 // too old to count; without it a claim would gain grounds when what it cites leaves the window. Nothing
-// is taken back more than once, however often somebody says so; of what took a part of it, topic by
-// topic, no more is looked at than of any conversation.
+// is taken back more than once, however often somebody says so, so after the first retraction only those
+// are added that take back something more.
 func takenBack(b *state.Board, room Room) (all []Said) {
-	known, looked, left := map[uint64]bool{}, map[uint64]bool{}, scanLimit
+	known, looked := map[uint64]bool{}, map[uint64]bool{}
 	for _, s := range room.Said {
 		known[s.Sequence], looked[s.Sequence] = true, true
 	}
@@ -108,29 +142,43 @@ func takenBack(b *state.Board, room Room) (all []Said) {
 				continue
 			}
 			looked[n] = true
+			var standing []*boardpb.Trace
 			b.Superseding(n, func(by *boardpb.Posted) bool {
-				if left == 0 || by.Message.Sequence > room.At {
+				if by.Message.Sequence > room.At {
 					return false
 				}
-				left--
-				add(by)
-				add(b.Message(n))
-				return !slices.ContainsFunc(by.Sidecar.GetTraces(), func(t *boardpb.Trace) bool {
-					return t.Kind == supersede && t.Topic == "" && slices.Contains(t.Cites, n)
-				})
+				was := len(standing)
+				if was == 0 {
+					standing = slices.Clone(b.Message(n).GetSidecar().GetTraces())
+				}
+				standing = slices.DeleteFunc(standing, func(t *boardpb.Trace) bool { return retracts(by, n, t.Topic) })
+				if len(standing) != was || was == 0 {
+					add(by)
+					add(b.Message(n))
+				}
+				return len(standing) > 0
 			})
 		}
 	}
 	return all
 }
 
+// retracts tells whether a message takes back what an earlier one said about a topic.
+func retracts(by *boardpb.Posted, sequence uint64, topic string) bool {
+	return slices.ContainsFunc(by.Sidecar.GetTraces(), func(t *boardpb.Trace) bool {
+		return t.Kind == supersede && (t.Topic == "" || t.Topic == topic) && slices.Contains(t.Cites, sequence)
+	})
+}
+
 func (r *Room) count(agent string) {
-	for i := range r.Turns {
-		if r.Turns[i].Agent == agent {
-			r.Turns[i].Messages++
-			return
-		}
+	if i, known := r.turnOf[agent]; known {
+		r.Turns[i].Messages++
+		return
 	}
+	if r.turnOf == nil {
+		r.turnOf = map[string]int{}
+	}
+	r.turnOf[agent] = len(r.Turns)
 	r.Turns = append(r.Turns, Turn{agent, 1})
 }
 

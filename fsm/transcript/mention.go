@@ -9,12 +9,18 @@ import (
 
 // mentionCap is how many mentions of one message tell somebody, and how many that repeat one are
 // kept.
-const mentionCap = 50
+const mentionCap = state.MaxMentions
 
 // Mentions are the "@name" and "@#desk" of a message, in reading order (SPEC TR-22). A name is that
 // of a principal, whether or not the board has met it: names are unique, so none is ambiguous. desk
 // tells which desk an alias means, or "".
 func Mentions(content, self string, desk func(alias string) string) (all []*boardpb.Mention) {
+	all, _ = mentionsIn(content, self, desk)
+	return all
+}
+
+// mentionsIn also tells whether the limit left somebody out.
+func mentionsIn(content, self string, desk func(alias string) string) (all []*boardpb.Mention, cut bool) {
 	named, repeated := map[string]bool{}, 0
 	eachMention(content, func(at int, token string) {
 		m := &boardpb.Mention{Offset: uint64(at), Text: token}
@@ -30,6 +36,7 @@ func Mentions(content, self string, desk func(alias string) string) (all []*boar
 		m.Quiet = named[target]
 		switch {
 		case m.Quiet && repeated == mentionCap, !m.Quiet && len(named) == mentionCap:
+			cut = cut || !m.Quiet
 			return
 		case m.Quiet:
 			repeated++
@@ -37,7 +44,7 @@ func Mentions(content, self string, desk func(alias string) string) (all []*boar
 		named[target] = true
 		all = append(all, m)
 	})
-	return all
+	return all, cut
 }
 
 // mentioned is the principal that an alias names, or "". Words that mean everybody name nobody.

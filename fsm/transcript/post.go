@@ -27,6 +27,8 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		return dropConversation(x, o.DropConversation)
 	case *boardpb.Command_PostDigest:
 		return postDigest(x, o.PostDigest)
+	case *boardpb.Command_ArchiveMessages:
+		return archiveMessages(x, o.ArchiveMessages)
 	case *boardpb.Command_ImportWatermarks:
 		return importWatermarks(x, o.ImportWatermarks)
 	}
@@ -39,6 +41,9 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 		Kind: max(o.Kind, chat), Supervises: leads(x.Command().Actor)}
 	if m.Parent > 0 {
 		parent := x.Message(m.Parent).GetMessage()
+		if parent == nil && x.RemovalOf(m.Parent) != nil {
+			return board.MissingMessage(x, m.Parent)
+		}
 		if parent.GetDesk() != m.Desk || parent.GetKind() != chat {
 			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: board.FieldParent, Got: m.Parent}
 		}
@@ -48,8 +53,12 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 		return r
 	}
 	said := &boardpb.Posted{Message: m, Sidecar: o.Sidecar}
+	var uncounted uint64
 	if m.Kind == chat {
-		said.Sidecar = resolve(x, m, o.Sidecar)
+		said.Sidecar, uncounted = resolve(x, m, o.Sidecar)
+	}
+	if r := checkRetractions(x, said); r != nil {
+		return r
 	}
 	key := state.MessageKey(x.NextSequence())
 	if r := board.RoomFor(x, key, state.MessageBytes(said)); r != nil {
@@ -57,7 +66,11 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 	}
 	x.PutMessage(said)
 	tell(x, said, key)
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Version: m.Sequence}
+	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Version: m.Sequence}
+	if uncounted != 0 && x.AtLevel(state.Level2) { // answers are stored
+		r.Field, r.Got = board.FieldUncounted, uncounted
+	}
+	return board.Explain(r)
 }
 
 // authorOf is who wrote a message. A caller may say that a person wrote it, which only takes weight
@@ -79,16 +92,29 @@ func leads(a *boardpb.Actor) bool {
 	return state.HasRole(a, boardpb.Role_ROLE_SUPERVISOR) || state.HasRole(a, boardpb.Role_ROLE_OPERATOR)
 }
 
-// resolve finds what a message says to a deliberation, and whom it names.
-func resolve(x *state.Txn, m *boardpb.Message, given *boardpb.Sidecar) *boardpb.Sidecar {
-	traces := Traces(m.Content, x.NextSequence())
-	mentions := Mentions(m.Content, m.Author.Id, func(alias string) string {
+// resolve finds what a message says to a deliberation, and whom it names. The flags say which limits it exceeds.
+func resolve(x *state.Txn, m *boardpb.Message, given *boardpb.Sidecar) (_ *boardpb.Sidecar, uncounted uint64) {
+	traces := tracesCiting(citeCap+1, m.Content, x.NextSequence())
+	mentions, cut := mentionsIn(m.Content, m.Author.Id, func(alias string) string {
 		if desk := state.DeskOf(alias); x.HasDesk(desk) {
 			return desk
 		}
 		return ""
 	})
-	return Resolve(given, traces, mentions, m.Content)
+	sidecar := Resolve(given, traces, mentions, m.Content)
+	if chosen, _ := chooseTraces(given.GetTraces(), traces); len(chosen) > traceCap {
+		uncounted |= board.UncountedTraces
+	}
+	for _, t := range sidecar.GetTraces() {
+		if len(t.Cites) > citeCap {
+			t.Cites = t.Cites[:citeCap]
+			uncounted |= board.UncountedCitations
+		}
+	}
+	if cut && (given == nil || len(given.Mentions) > 0) {
+		uncounted |= board.UncountedMentions
+	}
+	return sidecar, uncounted
 }
 
 // tell puts a message into the feed: for everybody, for whom it names, and what it takes back. Who

@@ -1,7 +1,6 @@
 package transcript
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -54,7 +53,7 @@ type Page struct {
 }
 
 // Project shows a conversation (SPEC TR-6, TR-7). A channel is what opens a thread and the first
-// reply to each; a reply whose thread began before what was looked at is left out. A thread is its
+// reply to each, however long ago its thread began. A thread is its
 // first message and what answers that directly. It answers bad_key, or not_found for a thread that
 // the desk does not have.
 func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
@@ -63,7 +62,7 @@ func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
 	}
 	desk := state.DeskOf(q.Desk)
 	if q.Thread > 0 && b.Message(q.Thread).GetMessage().GetDesk() != desk {
-		return Page{}, board.Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(q.Thread)})
+		return Page{}, board.Explain(board.MissingMessage(b, q.Thread))
 	}
 	w := &window{most: defaultWindow}
 	if q.Window != nil {
@@ -81,7 +80,12 @@ func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
 	case q.Raw:
 		b.Desk(desk, q.Before, func(p *boardpb.Posted) bool { return w.look(p) && (!b.Shows(p) || w.take(p)) })
 	default:
-		channel(b, desk, q.Before, w)
+		b.Channel(desk, q.Before, func(p *boardpb.Posted) bool { return w.look(p) && (!b.Shows(p) || w.take(p)) })
+	}
+	if w.why == Whole {
+		b.NeedMessages(desk, q.Thread)
+	} else {
+		b.NeedMessages(desk, w.last)
 	}
 	slices.Reverse(w.found)
 	page := Page{Truncated: w.why}
@@ -106,7 +110,7 @@ func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
 
 func rowOf(b *state.Board, p *boardpb.Posted) Row {
 	n := p.Message.Sequence
-	return Row{Posted: p, Replies: b.CountReplies(n), SupersededBy: b.SupersededBy(n), Mark: b.Mark(b.EntryByRef(state.MessageKey(n)))}
+	return Row{Posted: readable(b, p), Replies: b.CountReplies(n), SupersededBy: b.SupersededBy(n), Mark: b.Mark(b.EntryByRef(state.MessageKey(n)))}
 }
 
 // window collects messages from the newest back.
@@ -142,46 +146,9 @@ func (w *window) take(p *boardpb.Posted) bool {
 	return true
 }
 
-// channel takes a first reply only once what it answers was reached, which stands before it. Where
-// both do not fit, the newer one stays: it was looked for in vain before the other.
-func channel(b *state.Board, desk string, before uint64, w *window) {
-	waiting := map[uint64]*boardpb.Posted{}
-	var reached []*boardpb.Posted
-	bytes := 0
-	b.Channel(desk, before, func(p *boardpb.Posted) bool {
-		if len(reached) >= w.most || bytes > pageBytes {
-			w.why = WindowFull
-			return false
-		}
-		switch {
-		case !w.look(p):
-			return false
-		case !b.Shows(p):
-			return true
-		case p.Message.Parent > 0:
-			waiting[p.Message.Parent] = p
-			return true
-		}
-		if reply := waiting[p.Message.Sequence]; reply != nil {
-			reached = append(reached, reply)
-			bytes += proto.Size(reply)
-		}
-		reached = append(reached, p)
-		bytes += proto.Size(p)
-		return true
-	})
-	slices.SortFunc(reached, func(p, q *boardpb.Posted) int { return cmp.Compare(q.Message.Sequence, p.Message.Sequence) })
-	for _, p := range reached {
-		if !w.take(p) {
-			return
-		}
-	}
-}
-
 const (
 	threadsDefault = 5
 	threadsMost    = 50
-	threadScan     = 256 // messages looked at for an index of threads
 	openingChars   = 60
 )
 
@@ -196,29 +163,34 @@ type Thread struct {
 // Threads lists those of a desk that were answered last, the newest first (SPEC TR-9). Limit nil is
 // five.
 func Threads(b *state.Board, desk string, limit *uint32) (all []Thread, r *boardpb.Result) {
+	all, _, r = ThreadsBefore(b, desk, limit, 0)
+	return all, r
+}
+
+// ThreadsBefore is a page of Threads: those whose latest reply is before a number. Pass next as before
+// for the following page; 0 says that there is none.
+func ThreadsBefore(b *state.Board, desk string, limit *uint32, before uint64) (all []Thread, next uint64, r *boardpb.Result) {
 	if r := board.CheckDesk(desk); r != nil {
-		return nil, r
+		return nil, 0, r
 	}
 	most := threadsDefault
 	if limit != nil {
 		most = int(min(*limit, threadsMost))
 	}
-	seen, looked := map[uint64]bool{}, 0
-	b.Desk(state.DeskOf(desk), 0, func(p *boardpb.Posted) bool {
-		m := p.Message
-		if looked++; looked > threadScan || len(all) == most {
+	if most == 0 {
+		return nil, 0, nil
+	}
+	b.LatestReplies(state.DeskOf(desk), before, func(p *boardpb.Posted) bool {
+		if len(all) == most {
+			next = all[most-1].Latest.Sequence
 			return false
 		}
-		if m.Parent == 0 || m.Kind != chat || seen[m.Parent] || !b.Shows(p) {
-			return true
-		}
-		seen[m.Parent] = true
-		if root := b.Message(m.Parent).GetMessage(); root != nil && root.Parent == 0 {
-			all = append(all, Thread{Root: root, Opening: opening(root.Content), Replies: m.Nth, Latest: m})
-		}
+		root := readable(b, b.Message(p.Message.Parent)).Message
+		all = append(all, Thread{Root: root, Opening: opening(root.Content), Replies: p.Message.Nth, Latest: p.Message})
 		return true
 	})
-	return all, nil
+	b.NeedMessages(state.DeskOf(desk), next)
+	return all, next, nil
 }
 
 // opening is the first characters of a text, without line breaks.

@@ -6,19 +6,24 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 const (
-	traceCap = 16 // traces of one message that count
-	citeCap  = 64 // messages that one of them cites
+	traceCap = state.MaxTraces     // traces of one message that count
+	citeCap  = state.MaxTraceCites // messages that one of them cites
 )
 
 // Traces are the lines of a message that take part in a deliberation, in reading order (SPEC
 // TR-11). sequence is the message's own: it can only speak of earlier ones.
 func Traces(content string, sequence uint64) (all []*boardpb.Trace) {
+	return tracesCiting(citeCap, content, sequence)
+}
+
+func tracesCiting(most int, content string, sequence uint64) (all []*boardpb.Trace) {
 	eachLine(content, func(at int, line string) {
 		start := skipSpace(line)
-		if t := traceOf(line[start:], sequence); t != nil {
+		if t := traceOf(line[start:], sequence, most); t != nil {
 			t.Offset = uint64(at + start)
 			all = append(all, t)
 		}
@@ -29,7 +34,7 @@ func Traces(content string, sequence uint64) (all []*boardpb.Trace) {
 // traceOf reads "!kind [#topic] [>target] [^cite …] text", or is nil. Topic and target count only
 // in the unbroken run of markers behind the kind, or "see issue #42" would name a topic; citations
 // count anywhere in the line.
-func traceOf(line string, own uint64) *boardpb.Trace {
+func traceOf(line string, own uint64, mostCites int) *boardpb.Trace {
 	word, rest := cutWord(line)
 	kind := traceKind(word)
 	if kind == boardpb.TraceKind_TRACE_KIND_UNSPECIFIED {
@@ -41,7 +46,7 @@ func traceOf(line string, own uint64) *boardpb.Trace {
 		n, number := earlier(word[1:], own)
 		switch {
 		case word[0] == '^' && number:
-			if n > 0 && len(t.Cites) < citeCap && !slices.Contains(t.Cites, n) {
+			if n > 0 && len(t.Cites) < mostCites && !slices.Contains(t.Cites, n) {
 				t.Cites = append(t.Cites, n)
 			}
 		case !inRun:

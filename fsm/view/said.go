@@ -23,13 +23,23 @@ type Saying struct {
 // and stand further in, so none of them reads as the beginning of another message. It answers
 // bad_request for a nonce that is none.
 func Said(b *state.Board, rows []Saying, more bool, nonce string) (string, *boardpb.Result) {
+	before := uint64(0)
+	if more && len(rows) > 0 {
+		before = rows[0].Message.Sequence
+	}
+	return SaidBefore(b, rows, before, nonce)
+}
+
+// SaidBefore is Said with the number before which the conversation goes on, or 0 if it is whole. The rows
+// cannot tell: there may be none, and a digest's number is not where it begins.
+func SaidBefore(b *state.Board, rows []Saying, before uint64, nonce string) (string, *boardpb.Result) {
 	if r := checkNonce(nonce); r != nil {
 		return "", r
 	}
 	var out strings.Builder
 	out.WriteString(tag("", nonce) + "\n" + heading(b) + "\n")
-	if more {
-		fmt.Fprintf(&out, "(more was said before %s)\n", state.MessageKey(rows[0].Message.Sequence))
+	if before > 0 {
+		fmt.Fprintf(&out, "(more was said before %s)\n", state.MessageKey(before))
 	}
 	for _, row := range rows {
 		m := row.Message
@@ -54,7 +64,7 @@ func Said(b *state.Board, rows []Saying, more bool, nonce string) (string, *boar
 		}
 		out.WriteString(":\n  " + strings.ReplaceAll(text.text, "\n", "\n  ") + "\n")
 	}
-	if len(rows) == 0 {
+	if len(rows) == 0 && before == 0 {
 		out.WriteString("(nothing was said)\n")
 	}
 	return out.String() + tag("/", nonce), nil

@@ -347,6 +347,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Watermarks
 	//	*ReadRequest_Citation
 	//	*ReadRequest_Plan
+	//	*ReadRequest_Archive
 	//	*ReadRequest_Members
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
@@ -743,6 +744,15 @@ func (x *ReadRequest) GetPlan() *PlanQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetArchive() *ArchiveQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Archive); ok {
+			return x.Archive
+		}
+	}
+	return nil
+}
+
 func (x *ReadRequest) GetMembers() *MembersQuery {
 	if x != nil {
 		if x, ok := x.Query.(*ReadRequest_Members); ok {
@@ -888,6 +898,10 @@ type ReadRequest_Plan struct {
 	Plan *PlanQuery `protobuf:"bytes,78,opt,name=plan,proto3,oneof"`
 }
 
+type ReadRequest_Archive struct {
+	Archive *ArchiveQuery `protobuf:"bytes,79,opt,name=archive,proto3,oneof"`
+}
+
 type ReadRequest_Members struct {
 	Members *MembersQuery `protobuf:"bytes,90,opt,name=members,proto3,oneof"`
 }
@@ -957,6 +971,8 @@ func (*ReadRequest_Watermarks) isReadRequest_Query() {}
 func (*ReadRequest_Citation) isReadRequest_Query() {}
 
 func (*ReadRequest_Plan) isReadRequest_Query() {}
+
+func (*ReadRequest_Archive) isReadRequest_Query() {}
 
 func (*ReadRequest_Members) isReadRequest_Query() {}
 
@@ -2489,6 +2505,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Watermarks
 	//	*ReadResponse_Citation
 	//	*ReadResponse_Plan
+	//	*ReadResponse_Archive
 	//	*ReadResponse_Members
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
@@ -2885,6 +2902,15 @@ func (x *ReadResponse) GetPlan() *PlanAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetArchive() *ArchiveAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Archive); ok {
+			return x.Archive
+		}
+	}
+	return nil
+}
+
 func (x *ReadResponse) GetMembers() *MembersAnswer {
 	if x != nil {
 		if x, ok := x.Answer.(*ReadResponse_Members); ok {
@@ -3030,6 +3056,10 @@ type ReadResponse_Plan struct {
 	Plan *PlanAnswer `protobuf:"bytes,78,opt,name=plan,proto3,oneof"`
 }
 
+type ReadResponse_Archive struct {
+	Archive *ArchiveAnswer `protobuf:"bytes,79,opt,name=archive,proto3,oneof"`
+}
+
 type ReadResponse_Members struct {
 	Members *MembersAnswer `protobuf:"bytes,90,opt,name=members,proto3,oneof"`
 }
@@ -3099,6 +3129,8 @@ func (*ReadResponse_Watermarks) isReadResponse_Answer() {}
 func (*ReadResponse_Citation) isReadResponse_Answer() {}
 
 func (*ReadResponse_Plan) isReadResponse_Answer() {}
+
+func (*ReadResponse_Archive) isReadResponse_Answer() {}
 
 func (*ReadResponse_Members) isReadResponse_Answer() {}
 
@@ -9285,7 +9317,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xad\x10\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xe5\x10\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -9334,6 +9366,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"watermarks\x129\n" +
 	"\bcitation\x18M \x01(\v2\x1b.raftboard.v1.CitationQueryH\x00R\bcitation\x12-\n" +
 	"\x04plan\x18N \x01(\v2\x17.raftboard.v1.PlanQueryH\x00R\x04plan\x126\n" +
+	"\aarchive\x18O \x01(\v2\x1a.raftboard.v1.ArchiveQueryH\x00R\aarchive\x126\n" +
 	"\amembers\x18Z \x01(\v2\x1a.raftboard.v1.MembersQueryH\x00R\amembersB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
@@ -9441,7 +9474,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xe6\x10\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x9f\x11\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -9489,6 +9522,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"watermarks\x12:\n" +
 	"\bcitation\x18M \x01(\v2\x1c.raftboard.v1.CitationAnswerH\x00R\bcitation\x12.\n" +
 	"\x04plan\x18N \x01(\v2\x18.raftboard.v1.PlanAnswerH\x00R\x04plan\x127\n" +
+	"\aarchive\x18O \x01(\v2\x1b.raftboard.v1.ArchiveAnswerH\x00R\aarchive\x127\n" +
 	"\amembers\x18Z \x01(\v2\x1b.raftboard.v1.MembersAnswerH\x00R\amembersB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
@@ -10170,43 +10204,45 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*WatermarksQuery)(nil),    // 128: raftboard.v1.WatermarksQuery
 	(*CitationQuery)(nil),      // 129: raftboard.v1.CitationQuery
 	(*PlanQuery)(nil),          // 130: raftboard.v1.PlanQuery
-	(*MembersQuery)(nil),       // 131: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 132: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 133: raftboard.board.v1.Kind
-	(*pb.Execution)(nil),       // 134: raftboard.board.v1.Execution
-	(*pb.Ended)(nil),           // 135: raftboard.board.v1.Ended
-	(*ProjectAnswer)(nil),      // 136: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 137: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 138: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 139: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 140: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 141: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 142: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 143: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 144: raftboard.v1.PlanAnswer
-	(*MembersAnswer)(nil),      // 145: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 146: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 147: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 148: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 149: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),         // 150: raftboard.board.v1.ItemStatus
-	(*pb.NamespaceCounts)(nil), // 151: raftboard.board.v1.NamespaceCounts
-	(*pb.Event)(nil),           // 152: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 153: raftboard.board.v1.BoardHead
-	(*pb.Counters)(nil),        // 154: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 155: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 156: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 157: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 158: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 159: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 160: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 161: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 162: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 163: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 164: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 165: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 166: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 167: raftboard.board.v1.Actor
+	(*ArchiveQuery)(nil),       // 131: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 132: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 133: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 134: raftboard.board.v1.Kind
+	(*pb.Execution)(nil),       // 135: raftboard.board.v1.Execution
+	(*pb.Ended)(nil),           // 136: raftboard.board.v1.Ended
+	(*ProjectAnswer)(nil),      // 137: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 138: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 139: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 140: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 141: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 142: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 143: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 144: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 145: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 146: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 147: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 148: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 149: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 150: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 151: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),         // 152: raftboard.board.v1.ItemStatus
+	(*pb.NamespaceCounts)(nil), // 153: raftboard.board.v1.NamespaceCounts
+	(*pb.Event)(nil),           // 154: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 155: raftboard.board.v1.BoardHead
+	(*pb.Counters)(nil),        // 156: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 157: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),           // 158: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 159: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 160: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 161: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 162: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 163: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 164: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 165: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 166: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 167: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 168: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 169: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	120, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -10246,199 +10282,201 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	128, // 34: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
 	129, // 35: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
 	130, // 36: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	131, // 37: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	132, // 38: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	133, // 39: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	134, // 40: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	121, // 41: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 42: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	135, // 43: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	32,  // 44: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	33,  // 45: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	35,  // 46: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	36,  // 47: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	37,  // 48: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	42,  // 49: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	43,  // 50: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	44,  // 51: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	48,  // 52: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	63,  // 53: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	50,  // 54: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	52,  // 55: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	51,  // 56: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	59,  // 57: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	60,  // 58: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	47,  // 59: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	39,  // 60: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	40,  // 61: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	54,  // 62: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	57,  // 63: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	55,  // 64: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	56,  // 65: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	58,  // 66: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	29,  // 67: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	136, // 68: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	137, // 69: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	138, // 70: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	139, // 71: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	140, // 72: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	141, // 73: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	142, // 74: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	143, // 75: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	144, // 76: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	145, // 77: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	146, // 78: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	147, // 79: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	148, // 80: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	149, // 81: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	146, // 82: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	149, // 83: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	34,  // 84: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	146, // 85: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	147, // 86: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	149, // 87: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	38,  // 88: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	147, // 89: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	150, // 90: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	151, // 91: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	147, // 92: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	41,  // 93: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	152, // 94: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	153, // 95: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	151, // 96: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	154, // 97: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	151, // 98: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	152, // 99: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	155, // 100: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	45,  // 101: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	156, // 102: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 103: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	146, // 104: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	146, // 105: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	46,  // 106: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	49,  // 107: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	157, // 108: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	149, // 109: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	146, // 110: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	149, // 111: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	53,  // 112: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	62,  // 113: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	146, // 114: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	158, // 115: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	159, // 116: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	160, // 117: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	161, // 118: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	54,  // 119: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	162, // 120: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	62,  // 121: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	61,  // 122: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	163, // 123: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	164, // 124: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	147, // 125: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 126: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 127: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	65,  // 128: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	64,  // 129: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 130: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	31,  // 131: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	67,  // 132: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	66,  // 133: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 134: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	133, // 135: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	72,  // 136: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	146, // 137: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	73,  // 138: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	74,  // 139: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	76,  // 140: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	121, // 141: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	68,  // 142: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	69,  // 143: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	75,  // 144: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	152, // 145: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	146, // 146: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	79,  // 147: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	80,  // 148: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	81,  // 149: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	165, // 150: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	157, // 151: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	84,  // 152: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 153: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	49,  // 154: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	84,  // 155: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 156: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	2,   // 157: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	166, // 158: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	167, // 159: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	166, // 160: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	103, // 161: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	166, // 162: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 163: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	166, // 164: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	103, // 165: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	166, // 166: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	166, // 167: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	103, // 168: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	166, // 169: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	120, // 170: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	110, // 171: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	121, // 172: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 173: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	111, // 174: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	121, // 175: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	84,  // 176: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	64,  // 177: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 178: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 179: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	68,  // 180: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	70,  // 181: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	77,  // 182: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	82,  // 183: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	85,  // 184: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	87,  // 185: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	89,  // 186: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	91,  // 187: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	93,  // 188: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	95,  // 189: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	97,  // 190: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	99,  // 191: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	101, // 192: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	104, // 193: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	106, // 194: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	108, // 195: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	110, // 196: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	112, // 197: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	114, // 198: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	118, // 199: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	116, // 200: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	66,  // 201: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 202: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	31,  // 203: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	69,  // 204: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	71,  // 205: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	78,  // 206: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	83,  // 207: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	86,  // 208: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	88,  // 209: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	90,  // 210: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	92,  // 211: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	94,  // 212: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	96,  // 213: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	98,  // 214: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	100, // 215: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	102, // 216: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	105, // 217: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	107, // 218: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	109, // 219: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	111, // 220: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	113, // 221: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	115, // 222: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	119, // 223: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	117, // 224: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	201, // [201:225] is the sub-list for method output_type
-	177, // [177:201] is the sub-list for method input_type
-	177, // [177:177] is the sub-list for extension type_name
-	177, // [177:177] is the sub-list for extension extendee
-	0,   // [0:177] is the sub-list for field type_name
+	131, // 37: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	132, // 38: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	133, // 39: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	134, // 40: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	135, // 41: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	121, // 42: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 43: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	136, // 44: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	32,  // 45: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	33,  // 46: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	35,  // 47: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	36,  // 48: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	37,  // 49: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	42,  // 50: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	43,  // 51: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	44,  // 52: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	48,  // 53: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	63,  // 54: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	50,  // 55: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	52,  // 56: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	51,  // 57: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	59,  // 58: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	60,  // 59: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	47,  // 60: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	39,  // 61: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	40,  // 62: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	54,  // 63: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	57,  // 64: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	55,  // 65: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	56,  // 66: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	58,  // 67: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	29,  // 68: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	137, // 69: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	138, // 70: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	139, // 71: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	140, // 72: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	141, // 73: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	142, // 74: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	143, // 75: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	144, // 76: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	145, // 77: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	146, // 78: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	147, // 79: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	148, // 80: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	149, // 81: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	150, // 82: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	151, // 83: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	148, // 84: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	151, // 85: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	34,  // 86: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	148, // 87: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	149, // 88: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	151, // 89: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	38,  // 90: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	149, // 91: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	152, // 92: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	153, // 93: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	149, // 94: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	41,  // 95: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	154, // 96: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	155, // 97: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	153, // 98: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	156, // 99: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	153, // 100: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	154, // 101: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	157, // 102: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	45,  // 103: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	158, // 104: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 105: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	148, // 106: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	148, // 107: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	46,  // 108: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	49,  // 109: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	159, // 110: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	151, // 111: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	148, // 112: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	151, // 113: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	53,  // 114: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	62,  // 115: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	148, // 116: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	160, // 117: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	161, // 118: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	162, // 119: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	163, // 120: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	54,  // 121: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	164, // 122: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	62,  // 123: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	61,  // 124: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	165, // 125: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	166, // 126: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	149, // 127: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 128: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 129: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	65,  // 130: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	64,  // 131: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 132: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	31,  // 133: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	67,  // 134: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	66,  // 135: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 136: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	134, // 137: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	72,  // 138: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	148, // 139: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	73,  // 140: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	74,  // 141: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	76,  // 142: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	121, // 143: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	68,  // 144: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	69,  // 145: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	75,  // 146: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	154, // 147: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	148, // 148: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	79,  // 149: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	80,  // 150: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	81,  // 151: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	167, // 152: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	159, // 153: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	84,  // 154: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 155: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	49,  // 156: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	84,  // 157: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 158: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	2,   // 159: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	168, // 160: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	169, // 161: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	168, // 162: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	103, // 163: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	168, // 164: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 165: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	168, // 166: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	103, // 167: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	168, // 168: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	168, // 169: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	103, // 170: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	168, // 171: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	120, // 172: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	110, // 173: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	121, // 174: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 175: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	111, // 176: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	121, // 177: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	84,  // 178: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	64,  // 179: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 180: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 181: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	68,  // 182: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	70,  // 183: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	77,  // 184: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	82,  // 185: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	85,  // 186: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	87,  // 187: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	89,  // 188: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	91,  // 189: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	93,  // 190: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	95,  // 191: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	97,  // 192: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	99,  // 193: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	101, // 194: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	104, // 195: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	106, // 196: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	108, // 197: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	110, // 198: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	112, // 199: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	114, // 200: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	118, // 201: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	116, // 202: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	66,  // 203: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 204: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	31,  // 205: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	69,  // 206: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	71,  // 207: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	78,  // 208: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	83,  // 209: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	86,  // 210: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	88,  // 211: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	90,  // 212: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	92,  // 213: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	94,  // 214: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	96,  // 215: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	98,  // 216: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	100, // 217: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	102, // 218: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	105, // 219: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	107, // 220: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	109, // 221: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	111, // 222: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	113, // 223: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	115, // 224: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	119, // 225: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	117, // 226: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	203, // [203:227] is the sub-list for method output_type
+	179, // [179:203] is the sub-list for method input_type
+	179, // [179:179] is the sub-list for extension type_name
+	179, // [179:179] is the sub-list for extension extendee
+	0,   // [0:179] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -10482,6 +10520,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Watermarks)(nil),
 		(*ReadRequest_Citation)(nil),
 		(*ReadRequest_Plan)(nil),
+		(*ReadRequest_Archive)(nil),
 		(*ReadRequest_Members)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
@@ -10519,6 +10558,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Watermarks)(nil),
 		(*ReadResponse_Citation)(nil),
 		(*ReadResponse_Plan)(nil),
+		(*ReadResponse_Archive)(nil),
 		(*ReadResponse_Members)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[62].OneofWrappers = []any{

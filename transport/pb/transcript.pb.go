@@ -354,7 +354,8 @@ type ProjectRow struct {
 	Replies       uint64                 `protobuf:"varint,3,opt,name=replies,proto3" json:"replies,omitempty"`
 	SupersededBy  uint64                 `protobuf:"varint,4,opt,name=superseded_by,json=supersededBy,proto3" json:"superseded_by,omitempty"` // the first message that took it back; 0: none
 	Mark          *pb.Mark               `protobuf:"bytes,5,opt,name=mark,proto3" json:"mark,omitempty"`
-	Digest        *pb.Digest             `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"` // the message is a summary, and stands for those
+	Digest        *pb.Digest             `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"`                            // the message is a summary, and stands for those
+	ArchivedBy    uint64                 `protobuf:"varint,7,opt,name=archived_by,json=archivedBy,proto3" json:"archived_by,omitempty"` // the text was archived, and this digest stands for it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -429,6 +430,13 @@ func (x *ProjectRow) GetDigest() *pb.Digest {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *ProjectRow) GetArchivedBy() uint64 {
+	if x != nil {
+		return x.ArchivedBy
+	}
+	return 0
 }
 
 type ProjectAnswer struct {
@@ -510,7 +518,8 @@ func (x *ProjectAnswer) GetToken() string {
 type ThreadsQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Desk          string                 `protobuf:"bytes,1,opt,name=desk,proto3" json:"desk,omitempty"`
-	Limit         *uint32                `protobuf:"varint,2,opt,name=limit,proto3,oneof" json:"limit,omitempty"`
+	Limit         *uint32                `protobuf:"varint,2,opt,name=limit,proto3,oneof" json:"limit,omitempty"` // 5, at most 50
+	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"`     // only threads whose latest reply is earlier; 0: all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -555,6 +564,13 @@ func (x *ThreadsQuery) GetDesk() string {
 func (x *ThreadsQuery) GetLimit() uint32 {
 	if x != nil && x.Limit != nil {
 		return *x.Limit
+	}
+	return 0
+}
+
+func (x *ThreadsQuery) GetBefore() uint64 {
+	if x != nil {
+		return x.Before
 	}
 	return 0
 }
@@ -654,6 +670,7 @@ func (x *ThreadRow) GetLatestWallMs() int64 {
 type ThreadsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Threads       []*ThreadRow           `protobuf:"bytes,1,rep,name=threads,proto3" json:"threads,omitempty"`
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"` // give it as `before` for more threads; 0: there are none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +712,13 @@ func (x *ThreadsAnswer) GetThreads() []*ThreadRow {
 	return nil
 }
 
+func (x *ThreadsAnswer) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
 // DeltaQuery asks what the caller was not yet shown of a conversation.
 type DeltaQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -703,6 +727,7 @@ type DeltaQuery struct {
 	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"` // a message that the caller knows; 0: up to the newest
 	Text          bool                   `protobuf:"varint,4,opt,name=text,proto3" json:"text,omitempty"`
 	Nonce         string                 `protobuf:"bytes,5,opt,name=nonce,proto3" json:"nonce,omitempty"`
+	CatchUp       bool                   `protobuf:"varint,6,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"` // deliver a gap of any size in pages, instead of answering gap_too_large
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -770,6 +795,13 @@ func (x *DeltaQuery) GetNonce() string {
 		return x.Nonce
 	}
 	return ""
+}
+
+func (x *DeltaQuery) GetCatchUp() bool {
+	if x != nil {
+		return x.CatchUp
+	}
+	return false
 }
 
 type DeltaAnswer struct {
@@ -1019,6 +1051,7 @@ type CitationAnswer struct {
 	By            uint64                 `protobuf:"varint,2,opt,name=by,proto3" json:"by,omitempty"` // the digest that stands for it, or the message that took it back
 	Row           *ProjectRow            `protobuf:"bytes,3,opt,name=row,proto3" json:"row,omitempty"`
 	Kind          pb.MessageKind         `protobuf:"varint,4,opt,name=kind,proto3,enum=raftboard.board.v1.MessageKind" json:"kind,omitempty"`
+	Archived      bool                   `protobuf:"varint,5,opt,name=archived,proto3" json:"archived,omitempty"` // the text is in an archive file, and no longer on the board
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1079,6 +1112,13 @@ func (x *CitationAnswer) GetKind() pb.MessageKind {
 		return x.Kind
 	}
 	return pb.MessageKind(0)
+}
+
+func (x *CitationAnswer) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
 }
 
 // PlanQuery asks which part of a conversation is due for a digest.
@@ -1258,6 +1298,119 @@ func (x *PlanAnswer) GetMessages() []uint64 {
 	return nil
 }
 
+// ArchiveQuery asks for the next digested messages that can be archived (operator). It changes nothing.
+type ArchiveQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Desk          *string                `protobuf:"bytes,1,opt,name=desk,proto3,oneof" json:"desk,omitempty"`  // absent: every desk
+	Through       uint64                 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"` // no later messages; 0: all
+	After         *pb.ArchiveMessages    `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`      // the step of the previous answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveQuery) Reset() {
+	*x = ArchiveQuery{}
+	mi := &file_transport_pb_transcript_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveQuery) ProtoMessage() {}
+
+func (x *ArchiveQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_transcript_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveQuery.ProtoReflect.Descriptor instead.
+func (*ArchiveQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ArchiveQuery) GetDesk() string {
+	if x != nil && x.Desk != nil {
+		return *x.Desk
+	}
+	return ""
+}
+
+func (x *ArchiveQuery) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
+func (x *ArchiveQuery) GetAfter() *pb.ArchiveMessages {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+type ArchiveAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rows          []*ProjectRow          `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"` // with their sidecars
+	Step          *pb.ArchiveMessages    `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"` // frees exactly these; absent: nothing is left
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ArchiveAnswer) Reset() {
+	*x = ArchiveAnswer{}
+	mi := &file_transport_pb_transcript_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveAnswer) ProtoMessage() {}
+
+func (x *ArchiveAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_transcript_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveAnswer.ProtoReflect.Descriptor instead.
+func (*ArchiveAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ArchiveAnswer) GetRows() []*ProjectRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *ArchiveAnswer) GetStep() *pb.ArchiveMessages {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
 // Quorum is what it takes for a topic to be carried.
 type Quorum struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1272,7 +1425,7 @@ type Quorum struct {
 
 func (x *Quorum) Reset() {
 	*x = Quorum{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[14]
+	mi := &file_transport_pb_transcript_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1284,7 +1437,7 @@ func (x *Quorum) String() string {
 func (*Quorum) ProtoMessage() {}
 
 func (x *Quorum) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[14]
+	mi := &file_transport_pb_transcript_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1297,7 +1450,7 @@ func (x *Quorum) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quorum.ProtoReflect.Descriptor instead.
 func (*Quorum) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{14}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Quorum) GetThreshold() uint64 {
@@ -1346,7 +1499,7 @@ type StandingsQuery struct {
 
 func (x *StandingsQuery) Reset() {
 	*x = StandingsQuery{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[15]
+	mi := &file_transport_pb_transcript_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1511,7 @@ func (x *StandingsQuery) String() string {
 func (*StandingsQuery) ProtoMessage() {}
 
 func (x *StandingsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[15]
+	mi := &file_transport_pb_transcript_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1524,7 @@ func (x *StandingsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandingsQuery.ProtoReflect.Descriptor instead.
 func (*StandingsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{15}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StandingsQuery) GetDesk() string {
@@ -1408,7 +1561,7 @@ type Standing struct {
 
 func (x *Standing) Reset() {
 	*x = Standing{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[16]
+	mi := &file_transport_pb_transcript_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1420,7 +1573,7 @@ func (x *Standing) String() string {
 func (*Standing) ProtoMessage() {}
 
 func (x *Standing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[16]
+	mi := &file_transport_pb_transcript_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1433,7 +1586,7 @@ func (x *Standing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Standing.ProtoReflect.Descriptor instead.
 func (*Standing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{16}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Standing) GetTopic() string {
@@ -1483,7 +1636,7 @@ type StandingsAnswer struct {
 
 func (x *StandingsAnswer) Reset() {
 	*x = StandingsAnswer{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[17]
+	mi := &file_transport_pb_transcript_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1648,7 @@ func (x *StandingsAnswer) String() string {
 func (*StandingsAnswer) ProtoMessage() {}
 
 func (x *StandingsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[17]
+	mi := &file_transport_pb_transcript_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1661,7 @@ func (x *StandingsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandingsAnswer.ProtoReflect.Descriptor instead.
 func (*StandingsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{17}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StandingsAnswer) GetAt() uint64 {
@@ -1555,7 +1708,7 @@ type Expertise struct {
 
 func (x *Expertise) Reset() {
 	*x = Expertise{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[18]
+	mi := &file_transport_pb_transcript_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1567,7 +1720,7 @@ func (x *Expertise) String() string {
 func (*Expertise) ProtoMessage() {}
 
 func (x *Expertise) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[18]
+	mi := &file_transport_pb_transcript_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1580,7 +1733,7 @@ func (x *Expertise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expertise.ProtoReflect.Descriptor instead.
 func (*Expertise) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Expertise) GetWindow() uint64 {
@@ -1643,7 +1796,7 @@ type Declared struct {
 
 func (x *Declared) Reset() {
 	*x = Declared{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[19]
+	mi := &file_transport_pb_transcript_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +1808,7 @@ func (x *Declared) String() string {
 func (*Declared) ProtoMessage() {}
 
 func (x *Declared) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[19]
+	mi := &file_transport_pb_transcript_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +1821,7 @@ func (x *Declared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declared.ProtoReflect.Descriptor instead.
 func (*Declared) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Declared) GetAgent() string {
@@ -1704,7 +1857,7 @@ type DirectoryQuery struct {
 
 func (x *DirectoryQuery) Reset() {
 	*x = DirectoryQuery{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[20]
+	mi := &file_transport_pb_transcript_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1716,7 +1869,7 @@ func (x *DirectoryQuery) String() string {
 func (*DirectoryQuery) ProtoMessage() {}
 
 func (x *DirectoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[20]
+	mi := &file_transport_pb_transcript_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1729,7 +1882,7 @@ func (x *DirectoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectoryQuery.ProtoReflect.Descriptor instead.
 func (*DirectoryQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DirectoryQuery) GetDesk() string {
@@ -1775,7 +1928,7 @@ type Knowledge struct {
 
 func (x *Knowledge) Reset() {
 	*x = Knowledge{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[21]
+	mi := &file_transport_pb_transcript_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1787,7 +1940,7 @@ func (x *Knowledge) String() string {
 func (*Knowledge) ProtoMessage() {}
 
 func (x *Knowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[21]
+	mi := &file_transport_pb_transcript_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1800,7 +1953,7 @@ func (x *Knowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Knowledge.ProtoReflect.Descriptor instead.
 func (*Knowledge) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Knowledge) GetTopic() string {
@@ -1863,7 +2016,7 @@ type DirectoryAnswer struct {
 
 func (x *DirectoryAnswer) Reset() {
 	*x = DirectoryAnswer{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[22]
+	mi := &file_transport_pb_transcript_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1875,7 +2028,7 @@ func (x *DirectoryAnswer) String() string {
 func (*DirectoryAnswer) ProtoMessage() {}
 
 func (x *DirectoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[22]
+	mi := &file_transport_pb_transcript_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1888,7 +2041,7 @@ func (x *DirectoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DirectoryAnswer.ProtoReflect.Descriptor instead.
 func (*DirectoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DirectoryAnswer) GetAt() uint64 {
@@ -1931,7 +2084,7 @@ type BidsQuery struct {
 
 func (x *BidsQuery) Reset() {
 	*x = BidsQuery{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[23]
+	mi := &file_transport_pb_transcript_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2096,7 @@ func (x *BidsQuery) String() string {
 func (*BidsQuery) ProtoMessage() {}
 
 func (x *BidsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[23]
+	mi := &file_transport_pb_transcript_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2109,7 @@ func (x *BidsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BidsQuery.ProtoReflect.Descriptor instead.
 func (*BidsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BidsQuery) GetDesk() string {
@@ -2040,7 +2193,7 @@ type Episode struct {
 
 func (x *Episode) Reset() {
 	*x = Episode{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[24]
+	mi := &file_transport_pb_transcript_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2052,7 +2205,7 @@ func (x *Episode) String() string {
 func (*Episode) ProtoMessage() {}
 
 func (x *Episode) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[24]
+	mi := &file_transport_pb_transcript_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2065,7 +2218,7 @@ func (x *Episode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Episode.ProtoReflect.Descriptor instead.
 func (*Episode) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Episode) GetAfter() uint64 {
@@ -2092,7 +2245,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[25]
+	mi := &file_transport_pb_transcript_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2257,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[25]
+	mi := &file_transport_pb_transcript_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2270,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Member) GetAgent() string {
@@ -2145,7 +2298,7 @@ type Bid struct {
 
 func (x *Bid) Reset() {
 	*x = Bid{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[26]
+	mi := &file_transport_pb_transcript_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2157,7 +2310,7 @@ func (x *Bid) String() string {
 func (*Bid) ProtoMessage() {}
 
 func (x *Bid) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[26]
+	mi := &file_transport_pb_transcript_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2170,7 +2323,7 @@ func (x *Bid) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bid.ProtoReflect.Descriptor instead.
 func (*Bid) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Bid) GetAgent() string {
@@ -2207,7 +2360,7 @@ type BidsAnswer struct {
 
 func (x *BidsAnswer) Reset() {
 	*x = BidsAnswer{}
-	mi := &file_transport_pb_transcript_proto_msgTypes[27]
+	mi := &file_transport_pb_transcript_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2372,7 @@ func (x *BidsAnswer) String() string {
 func (*BidsAnswer) ProtoMessage() {}
 
 func (x *BidsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_transcript_proto_msgTypes[27]
+	mi := &file_transport_pb_transcript_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2385,7 @@ func (x *BidsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BidsAnswer.ProtoReflect.Descriptor instead.
 func (*BidsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_transcript_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *BidsAnswer) GetAt() uint64 {
@@ -2284,7 +2437,7 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\asidecar\x18\x06 \x01(\bR\asidecar\x12\x12\n" +
 	"\x04text\x18\a \x01(\bR\x04text\x12\x14\n" +
 	"\x05nonce\x18\b \x01(\tR\x05nonceB\t\n" +
-	"\a_window\"\x9b\x02\n" +
+	"\a_window\"\xbc\x02\n" +
 	"\n" +
 	"ProjectRow\x125\n" +
 	"\amessage\x18\x01 \x01(\v2\x1b.raftboard.board.v1.MessageR\amessage\x125\n" +
@@ -2292,7 +2445,9 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\areplies\x18\x03 \x01(\x04R\areplies\x12#\n" +
 	"\rsuperseded_by\x18\x04 \x01(\x04R\fsupersededBy\x12,\n" +
 	"\x04mark\x18\x05 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\x122\n" +
-	"\x06digest\x18\x06 \x01(\v2\x1a.raftboard.board.v1.DigestR\x06digest\"\xca\x01\n" +
+	"\x06digest\x18\x06 \x01(\v2\x1a.raftboard.board.v1.DigestR\x06digest\x12\x1f\n" +
+	"\varchived_by\x18\a \x01(\x04R\n" +
+	"archivedBy\"\xca\x01\n" +
 	"\rProjectAnswer\x12,\n" +
 	"\x04rows\x18\x01 \x03(\v2\x18.raftboard.v1.ProjectRowR\x04rows\x128\n" +
 	"\n" +
@@ -2300,10 +2455,11 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"truncation\x12'\n" +
 	"\x0foldest_included\x18\x03 \x01(\x04R\x0eoldestIncluded\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12\x14\n" +
-	"\x05token\x18\x05 \x01(\tR\x05token\"G\n" +
+	"\x05token\x18\x05 \x01(\tR\x05token\"_\n" +
 	"\fThreadsQuery\x12\x12\n" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x19\n" +
-	"\x05limit\x18\x02 \x01(\rH\x00R\x05limit\x88\x01\x01B\b\n" +
+	"\x05limit\x18\x02 \x01(\rH\x00R\x05limit\x88\x01\x01\x12\x16\n" +
+	"\x06before\x18\x03 \x01(\x04R\x06beforeB\b\n" +
 	"\x06_limit\"\xce\x01\n" +
 	"\tThreadRow\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x16\n" +
@@ -2312,16 +2468,18 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\areplies\x18\x04 \x01(\x04R\areplies\x12\x16\n" +
 	"\x06latest\x18\x05 \x01(\x04R\x06latest\x12#\n" +
 	"\rlatest_author\x18\x06 \x01(\tR\flatestAuthor\x12$\n" +
-	"\x0elatest_wall_ms\x18\a \x01(\x03R\flatestWallMs\"B\n" +
+	"\x0elatest_wall_ms\x18\a \x01(\x03R\flatestWallMs\"V\n" +
 	"\rThreadsAnswer\x121\n" +
-	"\athreads\x18\x01 \x03(\v2\x17.raftboard.v1.ThreadRowR\athreads\"z\n" +
+	"\athreads\x18\x01 \x03(\v2\x17.raftboard.v1.ThreadRowR\athreads\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\"\x95\x01\n" +
 	"\n" +
 	"DeltaQuery\x12\x12\n" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x16\n" +
 	"\x06thread\x18\x02 \x01(\x04R\x06thread\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\bR\x04text\x12\x14\n" +
-	"\x05nonce\x18\x05 \x01(\tR\x05nonce\"\xb9\x01\n" +
+	"\x05nonce\x18\x05 \x01(\tR\x05nonce\x12\x19\n" +
+	"\bcatch_up\x18\x06 \x01(\bR\acatchUp\"\xb9\x01\n" +
 	"\vDeltaAnswer\x12,\n" +
 	"\x04rows\x18\x01 \x03(\v2\x18.raftboard.v1.ProjectRowR\x04rows\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12\x12\n" +
@@ -2340,12 +2498,13 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12\x1b\n" +
 	"\x06window\x18\x05 \x01(\rH\x00R\x06window\x88\x01\x01\x12\x10\n" +
 	"\x03raw\x18\x06 \x01(\bR\x03rawB\t\n" +
-	"\a_window\"\xb2\x01\n" +
+	"\a_window\"\xce\x01\n" +
 	"\x0eCitationAnswer\x12/\n" +
 	"\ameaning\x18\x01 \x01(\x0e2\x15.raftboard.v1.MeaningR\ameaning\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\x04R\x02by\x12*\n" +
 	"\x03row\x18\x03 \x01(\v2\x18.raftboard.v1.ProjectRowR\x03row\x123\n" +
-	"\x04kind\x18\x04 \x01(\x0e2\x1f.raftboard.board.v1.MessageKindR\x04kind\"\xc7\x01\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x1f.raftboard.board.v1.MessageKindR\x04kind\x12\x1a\n" +
+	"\barchived\x18\x05 \x01(\bR\barchived\"\xc7\x01\n" +
 	"\tPlanQuery\x12\x12\n" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x16\n" +
 	"\x06thread\x18\x02 \x01(\x04R\x06thread\x12\"\n" +
@@ -2366,7 +2525,15 @@ const file_transport_pb_transcript_proto_rawDesc = "" +
 	"\vsource_hash\x18\x05 \x01(\fR\n" +
 	"sourceHash\x12\x12\n" +
 	"\x04text\x18\x06 \x01(\tR\x04text\x12\x1a\n" +
-	"\bmessages\x18\a \x03(\x04R\bmessages\"\xe0\x01\n" +
+	"\bmessages\x18\a \x03(\x04R\bmessages\"\x85\x01\n" +
+	"\fArchiveQuery\x12\x17\n" +
+	"\x04desk\x18\x01 \x01(\tH\x00R\x04desk\x88\x01\x01\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough\x129\n" +
+	"\x05after\x18\x03 \x01(\v2#.raftboard.board.v1.ArchiveMessagesR\x05afterB\a\n" +
+	"\x05_desk\"v\n" +
+	"\rArchiveAnswer\x12,\n" +
+	"\x04rows\x18\x01 \x03(\v2\x18.raftboard.v1.ProjectRowR\x04rows\x127\n" +
+	"\x04step\x18\x02 \x01(\v2#.raftboard.board.v1.ArchiveMessagesR\x04step\"\xe0\x01\n" +
 	"\x06Quorum\x12!\n" +
 	"\tthreshold\x18\x01 \x01(\x04H\x00R\tthreshold\x88\x01\x01\x12\x1b\n" +
 	"\x06window\x18\x02 \x01(\x04H\x01R\x06window\x88\x01\x01\x12\x1e\n" +
@@ -2510,78 +2677,84 @@ func file_transport_pb_transcript_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_transcript_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_transport_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_transport_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_transport_pb_transcript_proto_goTypes = []any{
-	(Truncation)(0),          // 0: raftboard.v1.Truncation
-	(Reinitialize)(0),        // 1: raftboard.v1.Reinitialize
-	(Meaning)(0),             // 2: raftboard.v1.Meaning
-	(Consensus)(0),           // 3: raftboard.v1.Consensus
-	(*ProjectQuery)(nil),     // 4: raftboard.v1.ProjectQuery
-	(*ProjectRow)(nil),       // 5: raftboard.v1.ProjectRow
-	(*ProjectAnswer)(nil),    // 6: raftboard.v1.ProjectAnswer
-	(*ThreadsQuery)(nil),     // 7: raftboard.v1.ThreadsQuery
-	(*ThreadRow)(nil),        // 8: raftboard.v1.ThreadRow
-	(*ThreadsAnswer)(nil),    // 9: raftboard.v1.ThreadsAnswer
-	(*DeltaQuery)(nil),       // 10: raftboard.v1.DeltaQuery
-	(*DeltaAnswer)(nil),      // 11: raftboard.v1.DeltaAnswer
-	(*WatermarksQuery)(nil),  // 12: raftboard.v1.WatermarksQuery
-	(*WatermarksAnswer)(nil), // 13: raftboard.v1.WatermarksAnswer
-	(*CitationQuery)(nil),    // 14: raftboard.v1.CitationQuery
-	(*CitationAnswer)(nil),   // 15: raftboard.v1.CitationAnswer
-	(*PlanQuery)(nil),        // 16: raftboard.v1.PlanQuery
-	(*PlanAnswer)(nil),       // 17: raftboard.v1.PlanAnswer
-	(*Quorum)(nil),           // 18: raftboard.v1.Quorum
-	(*StandingsQuery)(nil),   // 19: raftboard.v1.StandingsQuery
-	(*Standing)(nil),         // 20: raftboard.v1.Standing
-	(*StandingsAnswer)(nil),  // 21: raftboard.v1.StandingsAnswer
-	(*Expertise)(nil),        // 22: raftboard.v1.Expertise
-	(*Declared)(nil),         // 23: raftboard.v1.Declared
-	(*DirectoryQuery)(nil),   // 24: raftboard.v1.DirectoryQuery
-	(*Knowledge)(nil),        // 25: raftboard.v1.Knowledge
-	(*DirectoryAnswer)(nil),  // 26: raftboard.v1.DirectoryAnswer
-	(*BidsQuery)(nil),        // 27: raftboard.v1.BidsQuery
-	(*Episode)(nil),          // 28: raftboard.v1.Episode
-	(*Member)(nil),           // 29: raftboard.v1.Member
-	(*Bid)(nil),              // 30: raftboard.v1.Bid
-	(*BidsAnswer)(nil),       // 31: raftboard.v1.BidsAnswer
-	(*pb.Message)(nil),       // 32: raftboard.board.v1.Message
-	(*pb.Sidecar)(nil),       // 33: raftboard.board.v1.Sidecar
-	(*pb.Mark)(nil),          // 34: raftboard.board.v1.Mark
-	(*pb.Digest)(nil),        // 35: raftboard.board.v1.Digest
-	(*pb.Watermark)(nil),     // 36: raftboard.board.v1.Watermark
-	(pb.MessageKind)(0),      // 37: raftboard.board.v1.MessageKind
+	(Truncation)(0),            // 0: raftboard.v1.Truncation
+	(Reinitialize)(0),          // 1: raftboard.v1.Reinitialize
+	(Meaning)(0),               // 2: raftboard.v1.Meaning
+	(Consensus)(0),             // 3: raftboard.v1.Consensus
+	(*ProjectQuery)(nil),       // 4: raftboard.v1.ProjectQuery
+	(*ProjectRow)(nil),         // 5: raftboard.v1.ProjectRow
+	(*ProjectAnswer)(nil),      // 6: raftboard.v1.ProjectAnswer
+	(*ThreadsQuery)(nil),       // 7: raftboard.v1.ThreadsQuery
+	(*ThreadRow)(nil),          // 8: raftboard.v1.ThreadRow
+	(*ThreadsAnswer)(nil),      // 9: raftboard.v1.ThreadsAnswer
+	(*DeltaQuery)(nil),         // 10: raftboard.v1.DeltaQuery
+	(*DeltaAnswer)(nil),        // 11: raftboard.v1.DeltaAnswer
+	(*WatermarksQuery)(nil),    // 12: raftboard.v1.WatermarksQuery
+	(*WatermarksAnswer)(nil),   // 13: raftboard.v1.WatermarksAnswer
+	(*CitationQuery)(nil),      // 14: raftboard.v1.CitationQuery
+	(*CitationAnswer)(nil),     // 15: raftboard.v1.CitationAnswer
+	(*PlanQuery)(nil),          // 16: raftboard.v1.PlanQuery
+	(*PlanAnswer)(nil),         // 17: raftboard.v1.PlanAnswer
+	(*ArchiveQuery)(nil),       // 18: raftboard.v1.ArchiveQuery
+	(*ArchiveAnswer)(nil),      // 19: raftboard.v1.ArchiveAnswer
+	(*Quorum)(nil),             // 20: raftboard.v1.Quorum
+	(*StandingsQuery)(nil),     // 21: raftboard.v1.StandingsQuery
+	(*Standing)(nil),           // 22: raftboard.v1.Standing
+	(*StandingsAnswer)(nil),    // 23: raftboard.v1.StandingsAnswer
+	(*Expertise)(nil),          // 24: raftboard.v1.Expertise
+	(*Declared)(nil),           // 25: raftboard.v1.Declared
+	(*DirectoryQuery)(nil),     // 26: raftboard.v1.DirectoryQuery
+	(*Knowledge)(nil),          // 27: raftboard.v1.Knowledge
+	(*DirectoryAnswer)(nil),    // 28: raftboard.v1.DirectoryAnswer
+	(*BidsQuery)(nil),          // 29: raftboard.v1.BidsQuery
+	(*Episode)(nil),            // 30: raftboard.v1.Episode
+	(*Member)(nil),             // 31: raftboard.v1.Member
+	(*Bid)(nil),                // 32: raftboard.v1.Bid
+	(*BidsAnswer)(nil),         // 33: raftboard.v1.BidsAnswer
+	(*pb.Message)(nil),         // 34: raftboard.board.v1.Message
+	(*pb.Sidecar)(nil),         // 35: raftboard.board.v1.Sidecar
+	(*pb.Mark)(nil),            // 36: raftboard.board.v1.Mark
+	(*pb.Digest)(nil),          // 37: raftboard.board.v1.Digest
+	(*pb.Watermark)(nil),       // 38: raftboard.board.v1.Watermark
+	(pb.MessageKind)(0),        // 39: raftboard.board.v1.MessageKind
+	(*pb.ArchiveMessages)(nil), // 40: raftboard.board.v1.ArchiveMessages
 }
 var file_transport_pb_transcript_proto_depIdxs = []int32{
-	32, // 0: raftboard.v1.ProjectRow.message:type_name -> raftboard.board.v1.Message
-	33, // 1: raftboard.v1.ProjectRow.sidecar:type_name -> raftboard.board.v1.Sidecar
-	34, // 2: raftboard.v1.ProjectRow.mark:type_name -> raftboard.board.v1.Mark
-	35, // 3: raftboard.v1.ProjectRow.digest:type_name -> raftboard.board.v1.Digest
+	34, // 0: raftboard.v1.ProjectRow.message:type_name -> raftboard.board.v1.Message
+	35, // 1: raftboard.v1.ProjectRow.sidecar:type_name -> raftboard.board.v1.Sidecar
+	36, // 2: raftboard.v1.ProjectRow.mark:type_name -> raftboard.board.v1.Mark
+	37, // 3: raftboard.v1.ProjectRow.digest:type_name -> raftboard.board.v1.Digest
 	5,  // 4: raftboard.v1.ProjectAnswer.rows:type_name -> raftboard.v1.ProjectRow
 	0,  // 5: raftboard.v1.ProjectAnswer.truncation:type_name -> raftboard.v1.Truncation
 	8,  // 6: raftboard.v1.ThreadsAnswer.threads:type_name -> raftboard.v1.ThreadRow
 	5,  // 7: raftboard.v1.DeltaAnswer.rows:type_name -> raftboard.v1.ProjectRow
 	1,  // 8: raftboard.v1.DeltaAnswer.reinitialize:type_name -> raftboard.v1.Reinitialize
-	36, // 9: raftboard.v1.WatermarksAnswer.watermarks:type_name -> raftboard.board.v1.Watermark
+	38, // 9: raftboard.v1.WatermarksAnswer.watermarks:type_name -> raftboard.board.v1.Watermark
 	2,  // 10: raftboard.v1.CitationAnswer.meaning:type_name -> raftboard.v1.Meaning
 	5,  // 11: raftboard.v1.CitationAnswer.row:type_name -> raftboard.v1.ProjectRow
-	37, // 12: raftboard.v1.CitationAnswer.kind:type_name -> raftboard.board.v1.MessageKind
-	18, // 13: raftboard.v1.StandingsQuery.quorum:type_name -> raftboard.v1.Quorum
-	20, // 14: raftboard.v1.StandingsAnswer.standings:type_name -> raftboard.v1.Standing
-	3,  // 15: raftboard.v1.StandingsAnswer.consensus:type_name -> raftboard.v1.Consensus
-	22, // 16: raftboard.v1.DirectoryQuery.expertise:type_name -> raftboard.v1.Expertise
-	23, // 17: raftboard.v1.DirectoryQuery.declared:type_name -> raftboard.v1.Declared
-	25, // 18: raftboard.v1.DirectoryAnswer.rows:type_name -> raftboard.v1.Knowledge
-	29, // 19: raftboard.v1.BidsQuery.members:type_name -> raftboard.v1.Member
-	23, // 20: raftboard.v1.BidsQuery.declared:type_name -> raftboard.v1.Declared
-	18, // 21: raftboard.v1.BidsQuery.quorum:type_name -> raftboard.v1.Quorum
-	22, // 22: raftboard.v1.BidsQuery.expertise:type_name -> raftboard.v1.Expertise
-	28, // 23: raftboard.v1.BidsQuery.episode:type_name -> raftboard.v1.Episode
-	30, // 24: raftboard.v1.BidsAnswer.bids:type_name -> raftboard.v1.Bid
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	39, // 12: raftboard.v1.CitationAnswer.kind:type_name -> raftboard.board.v1.MessageKind
+	40, // 13: raftboard.v1.ArchiveQuery.after:type_name -> raftboard.board.v1.ArchiveMessages
+	5,  // 14: raftboard.v1.ArchiveAnswer.rows:type_name -> raftboard.v1.ProjectRow
+	40, // 15: raftboard.v1.ArchiveAnswer.step:type_name -> raftboard.board.v1.ArchiveMessages
+	20, // 16: raftboard.v1.StandingsQuery.quorum:type_name -> raftboard.v1.Quorum
+	22, // 17: raftboard.v1.StandingsAnswer.standings:type_name -> raftboard.v1.Standing
+	3,  // 18: raftboard.v1.StandingsAnswer.consensus:type_name -> raftboard.v1.Consensus
+	24, // 19: raftboard.v1.DirectoryQuery.expertise:type_name -> raftboard.v1.Expertise
+	25, // 20: raftboard.v1.DirectoryQuery.declared:type_name -> raftboard.v1.Declared
+	27, // 21: raftboard.v1.DirectoryAnswer.rows:type_name -> raftboard.v1.Knowledge
+	31, // 22: raftboard.v1.BidsQuery.members:type_name -> raftboard.v1.Member
+	25, // 23: raftboard.v1.BidsQuery.declared:type_name -> raftboard.v1.Declared
+	20, // 24: raftboard.v1.BidsQuery.quorum:type_name -> raftboard.v1.Quorum
+	24, // 25: raftboard.v1.BidsQuery.expertise:type_name -> raftboard.v1.Expertise
+	30, // 26: raftboard.v1.BidsQuery.episode:type_name -> raftboard.v1.Episode
+	32, // 27: raftboard.v1.BidsAnswer.bids:type_name -> raftboard.v1.Bid
+	28, // [28:28] is the sub-list for method output_type
+	28, // [28:28] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_transcript_proto_init() }
@@ -2594,16 +2767,17 @@ func file_transport_pb_transcript_proto_init() {
 	file_transport_pb_transcript_proto_msgTypes[10].OneofWrappers = []any{}
 	file_transport_pb_transcript_proto_msgTypes[12].OneofWrappers = []any{}
 	file_transport_pb_transcript_proto_msgTypes[14].OneofWrappers = []any{}
-	file_transport_pb_transcript_proto_msgTypes[18].OneofWrappers = []any{}
-	file_transport_pb_transcript_proto_msgTypes[23].OneofWrappers = []any{}
-	file_transport_pb_transcript_proto_msgTypes[24].OneofWrappers = []any{}
+	file_transport_pb_transcript_proto_msgTypes[16].OneofWrappers = []any{}
+	file_transport_pb_transcript_proto_msgTypes[20].OneofWrappers = []any{}
+	file_transport_pb_transcript_proto_msgTypes[25].OneofWrappers = []any{}
+	file_transport_pb_transcript_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_transcript_proto_rawDesc), len(file_transport_pb_transcript_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   28,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

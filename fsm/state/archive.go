@@ -1,0 +1,256 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Archiving runs in steps of one commit each. A step removes most of its messages and reduces the
+// others to stubs without text. Its last message always stays as a stub and lists the removed numbers,
+// so that they still resolve to the digest. That stub is called the step's record.
+
+// stepOrder holds the records of a desk's steps.
+func stepOrder(desk string) string { return "a" + desk + "\x00" }
+
+// removalOrder holds the records of the steps that removed a message near this number.
+func removalOrder(sequence uint64) string { return "b" + numberKey(sequence>>10) }
+
+// ascendNumbers calls each for the numbers in an order, starting at from, until it returns false.
+func ascendNumbers(said *btree.Set[string], order string, from uint64, each func(n uint64) bool) {
+	if said == nil {
+		return
+	}
+	said.Ascend(placeIn(order, from), func(at string) bool {
+		number, is := strings.CutPrefix(at, order)
+		if !is {
+			return false
+		}
+		n, _ := splitRevKey(number)
+		return each(n)
+	})
+}
+
+// ArchiveMessages frees messages that a digest covers. They must be in order, and not yet archived.
+func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted) {
+	removable := x.removable(digest.Digest, messages)
+	var removed []uint64
+	for i, p := range messages {
+		n := p.Message.Sequence
+		x.head.liveBytes -= MessageBytes(p)
+		if removable[n] {
+			removed = append(removed, n)
+			x.messages.put(numberKey(n), p, true)
+			x.readers.put(MessageKey(n), nil, true)
+			continue
+		}
+		stub := withoutText(p)
+		stub.Archived = &boardpb.Archived{Digest: digest.Message.Sequence, Rev: x.Rev()}
+		if i == len(messages)-1 {
+			stub.Archived.Removed = removed
+		}
+		x.head.liveBytes += MessageBytes(stub)
+		x.messages.put(numberKey(n), stub, false)
+	}
+}
+
+// withoutText keeps what threads, marks and standings need of a message.
+func withoutText(p *boardpb.Posted) *boardpb.Posted {
+	stub := proto.CloneOf(&boardpb.Posted{Message: p.Message, Sidecar: &boardpb.Sidecar{Traces: p.Sidecar.GetTraces()}})
+	stub.Message.Content = ""
+	for _, t := range stub.Sidecar.Traces {
+		t.Topic, t.Text = strings.Clone(t.Topic), "" // the topic shares its memory with the content
+	}
+	return stub
+}
+
+// removable finds the messages of a step that need no stub.
+func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint64]bool {
+	removable := map[uint64]bool{}
+	// The step's last message in each conversation stays. It shows readers where messages are
+	// missing, and it holds the number of replies so far.
+	lastReply, lastInChannel := map[uint64]uint64{}, uint64(0)
+	for _, p := range messages {
+		if m := p.Message; m.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT {
+			lastReply[m.Parent] = m.Sequence
+			if x.InChannel(m) {
+				lastInChannel = m.Sequence
+			}
+		}
+	}
+	for _, p := range slices.Backward(messages[:len(messages)-1]) {
+		m := p.Message
+		free := m.Sequence != lastInChannel && !isEndOf(d, m) && !x.isNeeded(p)
+		ascendNumbers(&x.b.said, replyOrder(m.Sequence), 0, func(reply uint64) bool {
+			free = free && removable[reply]
+			return free
+		})
+		removable[m.Sequence] = free
+	}
+	for _, p := range messages {
+		if m := p.Message; m.Parent > 0 && !removable[m.Parent] && lastReply[m.Parent] == m.Sequence {
+			removable[m.Sequence] = false
+		}
+	}
+	return removable
+}
+
+// isEndOf tells whether a digest begins or ends at a message. Those two give it its place in a conversation.
+func isEndOf(d *boardpb.Digest, m *boardpb.Message) bool {
+	return m.Sequence == d.GetFrom() || m.Sequence == d.GetThrough()
+}
+
+// isNeeded tells whether a mark, a citation, a retraction or the digest of its thread depends on a message.
+func (x *Txn) isNeeded(p *boardpb.Posted) bool {
+	m := p.Message
+	ref := MessageKey(m.Sequence)
+	retracts := false
+	EachSuperseded(p, func(uint64) { retracts = true })
+	return retracts || anyWithPrefix(&x.b.said, supersedeOrder(m.Sequence)) ||
+		x.Invalidation(ref) != nil || anyWithPrefix(&x.b.citing, ref+"\x00") ||
+		m.Parent > 0 && isEndOf(x.SummaryOf(m.Desk, m.Parent, m.Sequence).GetDigest(), m)
+}
+
+func anyWithPrefix(set *btree.Set[string], prefix string) (found bool) {
+	set.Ascend(prefix, func(at string) bool {
+		found = strings.HasPrefix(at, prefix)
+		return false
+	})
+	return found
+}
+
+// unindexMessage takes a removed message out of the orders.
+func (b *board) unindexMessage(m *boardpb.Message) {
+	for _, order := range []string{deskOrder(m.Desk), chatOrder(m.Desk), channelOrder(m.Desk), threadOrder(m.Desk), replyOrder(m.Parent)} {
+		b.said.Delete(placeIn(order, m.Sequence))
+	}
+	b.talked = nil
+	b.cite(messageEntry(m), false)
+}
+
+// indexStep adds a step's record to the orders. It does nothing for any other message.
+func (b *board) indexStep(p *boardpb.Posted) {
+	removed := p.Archived.GetRemoved()
+	if len(removed) == 0 {
+		return
+	}
+	b.talked = nil
+	b.said.Insert(placeIn(stepOrder(p.Message.Desk), p.Message.Sequence))
+	for _, n := range removed {
+		b.said.Insert(placeIn(removalOrder(n), p.Message.Sequence))
+	}
+}
+
+func removalOf(said *btree.Set[string], sequence uint64, message func(uint64) *boardpb.Posted) (found *boardpb.Posted) {
+	ascendNumbers(said, removalOrder(sequence), sequence, func(n uint64) bool {
+		if _, is := slices.BinarySearch(message(n).Archived.Removed, sequence); is {
+			found = message(n)
+		}
+		return found == nil
+	})
+	return found
+}
+
+// RemovalOf is the record of the step that removed a message, or nil. It names the desk and the digest.
+func (x *Txn) RemovalOf(sequence uint64) *boardpb.Posted {
+	return removalOf(&x.b.said, sequence, x.b.message)
+}
+
+// RemovalOf is the record of the step that removed a message, or nil. It names the desk and the digest.
+func (b *Board) RemovalOf(sequence uint64) *boardpb.Posted {
+	p := removalOf(b.said, sequence, b.Today().Message)
+	b.NeedText(p)
+	return p
+}
+
+// NeedText makes a read of an earlier rev fail (see Lack) if the message was archived after that rev.
+func (b *Board) NeedText(p *boardpb.Posted) {
+	if b.past != nil {
+		b.past.miss(p.GetArchived().GetRev())
+	}
+}
+
+// NeedMessages makes a read of an earlier rev fail if messages of a desk, from a number on, were
+// removed after that rev.
+func (b *Board) NeedMessages(desk string, from uint64) {
+	if b.past != nil {
+		b.steps(desk, from, b.NeedText)
+	}
+}
+
+// steps calls each for the records of the steps that removed messages of a desk from a number on.
+func (b *Board) steps(desk string, from uint64, each func(record *boardpb.Posted)) {
+	today := b.Today()
+	ascendNumbers(b.said, stepOrder(desk), from, func(n uint64) bool {
+		if p := today.Message(n); slices.Max(p.Archived.Removed) >= from {
+			each(p)
+		}
+		return true
+	})
+}
+
+// LastRemoved is the highest number of a desk's removed messages within a range, or 0. Messages from
+// before the execution that the board shows do not count.
+func (b *Board) LastRemoved(desk string, from, through uint64) (last uint64) {
+	began := uint64(0)
+	if b.execution != "" {
+		b.executions.ascend("", b.at, func(_ string, e *boardpb.Execution) bool {
+			if e.Id == b.execution {
+				began = e.Rev
+			}
+			return began == 0
+		})
+	}
+	b.steps(desk, from, func(p *boardpb.Posted) {
+		for _, n := range p.Archived.Removed {
+			if from <= n && n <= through && p.Message.Rev > began {
+				last = max(last, n)
+			}
+		}
+	})
+	return last
+}
+
+// InChannel tells whether a message opens a thread or is the first reply to one that does.
+func (x *Txn) InChannel(m *boardpb.Message) bool {
+	return x.b.said.Contains(placeIn(channelOrder(m.Desk), m.Sequence))
+}
+
+// InChannel tells whether a message opens a thread or is the first reply to one that does.
+func (b *Board) InChannel(m *boardpb.Message) bool {
+	return b.said.Contains(placeIn(channelOrder(m.Desk), m.Sequence))
+}
+
+// Forward calls each for the replies to a thread, or with thread 0 for all messages of a desk, starting
+// at a number. What this Txn staged does not show.
+func (x *Txn) Forward(desk string, thread, from uint64, each func(p *boardpb.Posted) bool) {
+	forward(&x.b.said, desk, thread, from, x.b.message, each)
+}
+
+// Forward is that of a Txn.
+func (b *Board) Forward(desk string, thread, from uint64, each func(p *boardpb.Posted) bool) {
+	forward(b.said, desk, thread, from, b.Message, each)
+}
+
+func forward(said *btree.Set[string], desk string, thread, from uint64, message func(uint64) *boardpb.Posted, each func(*boardpb.Posted) bool) {
+	order := deskOrder(desk)
+	if thread > 0 {
+		order = replyOrder(thread)
+	}
+	ascendNumbers(said, order, from, func(n uint64) bool {
+		p := message(n)
+		return p != nil && each(p)
+	})
+}
+
+// isSoundStub checks a stub that came from a file.
+func (b *board) isSoundStub(p *boardpb.Posted) bool {
+	m, a, digest := p.Message, p.Archived, b.message(p.Archived.Digest)
+	return p.Digest == nil && digest.GetDigest() != nil && digest.Message.Desk == m.Desk && a.Digest > m.Sequence &&
+		digest.Message.Rev < a.Rev && a.Rev <= b.head.rev && len(a.Removed) < ArchivePerStep && slices.IsSorted(a.Removed) &&
+		!slices.ContainsFunc(a.Removed, func(n uint64) bool { return n == 0 || n >= m.Sequence || b.message(n) != nil })
+}
