@@ -41,7 +41,7 @@ check_behaviour() {
   go build -C "$old" -buildvcs=false -o "$scratch/old" ./cmd/raftboard
   go build -o "$scratch/new" ./cmd/raftboard
   COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$scratch/old COMPAT_NEW_BINARY=$scratch/new \
-    go test -tags compat -count 1 ./deploy/internal/compat "$@"
+    go test -vet=off -tags compat -count 1 ./deploy/internal/compat "$@"
 }
 
 case ${1:-all} in
