@@ -31,7 +31,8 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 		out.Items[i] = &wirepb.ListItem{Key: e.Key, Version: e.Version, Author: e.Author, TMs: e.TMs, WallMs: e.WallMs,
 			Bytes: uint64(len(e.Value)), Rev: e.Rev, Count: item.Count, Summary: e.Summary}
 		if m := b.Mark(e); m != nil {
-			out.Items[i].Invalidated, out.Items[i].RestsOnInvalidated = m.Invalidation != nil, len(m.RestsOn) > 0 || m.More
+			out.Items[i].Invalidated, out.Items[i].RestsOnInvalidated = m.Invalidation != nil, len(m.RestsOn) > 0
+			out.Items[i].RestsOnUnknown = state.MarkUnknown(m)
 		}
 	}
 	if q.Text {
@@ -58,8 +59,7 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 		if n := len(c.Shown); n > 0 {
 			out.FirstVersion, out.LastVersion = c.Shown[0].Version, c.Shown[n-1].Version
 		}
-		marks := board.Marks(b, c.Entries...)
-		out.Marks = marks[:min(len(marks), marksMost)]
+		out.Marks, out.MarksOmitted = firstMarks(board.Marks(b, c.Entries...))
 	}
 	part := view.Part{Key: q.Key, Text: c.Text, Entries: c.Entries, From: c.From, To: c.To, Bytes: c.Bytes, Lines: c.Lines,
 		Cut: out.Truncated}
@@ -68,4 +68,16 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 	}
 	answer.Answer = &wirepb.ReadResponse_Content{Content: out}
 	return nil
+}
+
+// firstMarks cuts a list at marksMost, and prefers what is known to be wrong to what is not known.
+func firstMarks(all []*boardpb.Mark) (marks []*boardpb.Mark, omitted uint64) {
+	for _, unknown := range []bool{false, true} {
+		for _, m := range all {
+			if state.MarkUnknown(m) == unknown && len(marks) < marksMost {
+				marks = append(marks, m)
+			}
+		}
+	}
+	return marks, uint64(len(all) - len(marks))
 }

@@ -50,7 +50,11 @@ func phaseConflicts(b *state.Board, actor *boardpb.Actor, q *wirepb.ConflictsQue
 	if refused != nil {
 		return board.Explain(refused)
 	}
-	answer.Answer = &wirepb.ReadResponse_Conflicts{Conflicts: &wirepb.ConflictsAnswer{Conflicts: rows, Next: next}}
+	out := &wirepb.ConflictsAnswer{Conflicts: rows, Next: next}
+	if q.Decided {
+		out.ForgottenRev = b.Head().GetForgottenConflictsRev()
+	}
+	answer.Answer = &wirepb.ReadResponse_Conflicts{Conflicts: out}
 	return nil
 }
 

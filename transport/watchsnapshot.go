@@ -29,6 +29,9 @@ func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 		}
 		var page []*boardpb.Entry
 		page, from, more = w.records(b, from)
+		if lost := board.Reached(b); lost != nil {
+			return lost
+		}
 		for _, e := range page {
 			m := &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: e}}
 			if cut := w.put(ctx, m); cut != nil {

@@ -49,7 +49,7 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 			oldest, err := a.eachAudit(ctx, b, phase, after, func(r *boardpb.AuditRecord) error {
 				view.Lines, view.Names = append(view.Lines, auditObject(r)), append(view.Names, num(r.GetNumber()))
 				view.Table.Row(num(r.GetNumber()), render.Time(r.GetWallMs()), r.GetAgent(), auditOperation(r), r.GetPhase(), auditVersions(r),
-					auditStatus(r), strings.Join(r.GetKeysModified(), " "), auditReason(r), r.GetLoop(), num(r.GetRev()))
+					auditStatus(r), auditKeys(r), auditReason(r), r.GetLoop(), num(r.GetRev()))
 				return nil
 			})
 			if err != nil {
@@ -121,6 +121,14 @@ func auditVersions(r *boardpb.AuditRecord) string {
 		return num(r.GetVersionAfter())
 	}
 	return num(r.GetVersionBefore()) + "→" + num(r.GetVersionAfter())
+}
+
+func auditKeys(r *boardpb.AuditRecord) string {
+	keys := strings.Join(r.GetKeysModified(), " ")
+	if n := r.GetKeysOmitted(); n > 0 {
+		return fmt.Sprintf("(%d not listed) %s", n, keys) // in front, because a terminal cuts the cell
+	}
+	return keys
 }
 
 func auditReason(r *boardpb.AuditRecord) string {
@@ -216,6 +224,7 @@ func (a *app) phaseDocument(ctx context.Context, b *client.Board, atRev uint64) 
 			conflicts = append(conflicts, conflictObject(c))
 		}
 		if after = got.GetNext(); after == "" {
+			a.warnForgottenConflicts(got)
 			break
 		}
 	}

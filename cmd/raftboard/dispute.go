@@ -135,6 +135,8 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 					decided, string(one.GetLocal()), string(one.GetCurrent()))
 			}
 			view.Object = render.Obj("rev", at.Rev, "conflicts", view.Lines)
+			view.Object.AddSet("forgotten_rev", got.GetForgottenRev())
+			a.warnForgottenConflicts(got)
 			if got.GetNext() != "" {
 				view.Object.Add("next", got.GetNext())
 				a.warn("more conflicts: --after %s, or a larger --limit", got.GetNext())
@@ -188,4 +190,10 @@ func (a *app) phaseSettleCommand() *cobra.Command {
 	c.Flags().BoolVar(&op.KeepCurrent, "keep", false, "leave the data as it is")
 	value.declareFile(c.Flags())
 	return c
+}
+
+func (a *app) warnForgottenConflicts(got *wirepb.ConflictsAnswer) {
+	if rev := got.GetForgottenRev(); rev > 0 {
+		a.warn("conflicts that were decided up to rev %d are no longer all kept; raftboard phase audit shows who decided them", rev)
+	}
 }

@@ -17,7 +17,8 @@ func (a *app) executionBeginCommand() *cobra.Command {
 	op := &boardpb.ExecutionBegin{}
 	c := leaf(verb{use: "begin ID", short: "Begin an execution: what is written from now on stores its id (orchestrator)",
 		long: "Keys stay. Phases go on, or with --fresh-phases start anew: pending, without data and owner, their locks ended. What each\n" +
-			"execution wrote is read with --execution ID of get, history, list, dump, watch and phase list, its phases of then too.",
+			"execution wrote is read with --execution ID of get, history, list, dump, watch and phase list, its phases of then too.\n" +
+			"A read that needs history which the board no longer keeps is refused as compacted.",
 		examples: [2]string{`raftboard execution begin 2026-12-01 --fresh-phases`, `raftboard execution begin retry-2`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -60,6 +61,14 @@ func (a *app) executionListCommand() *cobra.Command {
 				view.Table.Row(v.GetId(), render.Time(v.GetWallMs()), num(v.GetRev()), v.GetAuthor(), phases)
 			}
 			view.Object = render.Obj("rev", at.Rev, "executions", view.Lines)
+			about, err := a.describe(ctx, b)
+			if err != nil {
+				return err
+			}
+			if rev := about.GetHead().GetForgottenExecutionsRev(); rev > 0 {
+				view.Object.Add("forgotten_rev", rev)
+				a.warn("executions that began before rev %d are no longer listed; --execution ID still reads what is kept of them", rev)
+			}
 			return a.out.Print(view)
 		}})
 }

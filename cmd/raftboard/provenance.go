@@ -75,6 +75,8 @@ func versionRef(key string, version uint64) string {
 func (a *app) traceCommand() *cobra.Command {
 	var limit, after uint32
 	c := leaf(verb{use: "trace REF", short: "Where a record comes from, and what was built on it",
+		long: "Citations are followed through the versions that the board still keeps. A record that is connected only through a version\n" +
+			"that is gone is not listed. If that may hide an invalidation, reading the record says \"" + sourcesUnknown + "\".",
 		examples: [2]string{`raftboard trace facts/api@3`, `raftboard trace draft -o json | jq '.rows[] | select(.cites_it)'`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -208,7 +210,7 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 		a.warn("more rows: --after %d", t.GetNext())
 	}
 	if t.GetTruncated() {
-		a.warn("more is connected with it than is looked through")
+		a.warn("more is connected with it than is looked through: trace the last rows to go on; raftboard dump -o json has each entry's citations")
 	}
 	return a.out.Print(view)
 }
@@ -242,6 +244,7 @@ func addMark(o *render.Object, m *boardpb.Mark) {
 		o.Add("rests_on_invalidated", m.GetRestsOn())
 	}
 	o.AddSet("rests_on_more", m.GetMore())
+	o.AddSet("rests_on_unknown", markWord(m) == sourcesUnknown)
 }
 
 func invalidationObject(v *boardpb.Invalidation) render.Object {
@@ -253,6 +256,9 @@ func invalidationObject(v *boardpb.Invalidation) render.Object {
 	return o
 }
 
+// sourcesUnknown is said of a record whose citations cannot be followed to their end.
+const sourcesUnknown = "validity of its sources not known"
+
 // markWord says the same in a table.
 func markWord(m *boardpb.Mark) string {
 	switch {
@@ -261,7 +267,7 @@ func markWord(m *boardpb.Mark) string {
 	case len(m.GetRestsOn()) > 0:
 		return "rests on invalidated"
 	case m.GetMore():
-		return "rests on more than was looked through"
+		return sourcesUnknown
 	}
 	return ""
 }

@@ -287,6 +287,7 @@ func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
 		o.AddSet("summary", it.GetSummary())
 		o.AddSet("invalidated", it.GetInvalidated())
 		o.AddSet("rests_on_invalidated", it.GetRestsOnInvalidated())
+		o.AddSet("rests_on_unknown", it.GetRestsOnUnknown())
 		view.Lines, view.Names = append(view.Lines, o), append(view.Names, it.GetKey())
 		count := ""
 		if it.GetCount() > 0 {
@@ -308,6 +309,8 @@ func summaryOf(it *wirepb.ListItem) string {
 	switch {
 	case it.GetInvalidated():
 		return strings.TrimSpace("[invalidated] " + it.GetSummary())
+	case it.GetRestsOnUnknown():
+		return strings.TrimSpace("[" + sourcesUnknown + "] " + it.GetSummary())
 	case it.GetRestsOnInvalidated():
 		return strings.TrimSpace("[rests on invalidated] " + it.GetSummary())
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -49,7 +50,8 @@ func (a *app) viewCommand() *cobra.Command {
 		}})
 	c.Flags().StringSliceVar(&q.Subscribe, "subscribe", nil, "the same as PATTERN, with commas; ** alone takes the role operator")
 	c.Flags().StringSliceVar(&q.Pinned, "pin", nil, "patterns whose entries come first, at most half the budget in full")
-	c.Flags().Uint32Var(&q.LimitTokens, "limit-tokens", 2000, "the most that the whole text may take")
+	c.Flags().Uint32Var(&q.LimitTokens, "limit-tokens", 2000,
+		fmt.Sprintf("the most that the whole text may take, %d to %d; below %d it may hold only the number of entries", view.MinTokens, view.MaxTokens, view.FullTokens))
 	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags around the text")
 	c.Flags().Uint64Var(&at, "at-rev", 0, "what there was to show right after this rev")
 	return c

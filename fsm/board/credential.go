@@ -34,7 +34,8 @@ func CredentialPut(s *state.State, c *boardpb.Command, o *boardpb.CredentialPut)
 		old := oldestEnded(s.Cluster(), all)
 		if old < 0 {
 			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "full", Key: "cluster",
-				Message: fmt.Sprintf("%d credentials hold, and there are at most that many", state.MaxCredentials), Hint: "revoke one"}
+				Message: fmt.Sprintf("%d credentials hold, and there are at most that many", state.MaxCredentials),
+				Hint:    "revoke one that raftboard token list shows: raftboard token revoke ID"}
 		}
 		all = slices.Delete(all, old, old+1)
 	}

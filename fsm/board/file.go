@@ -185,6 +185,10 @@ func explainFile(r *boardpb.Result) (message, hint string) {
 		return "the file would hold a tag of those that files are shown between: peer_file, peer_listing, peer_message",
 			"write the tag without its angle bracket"
 	case boardpb.Code_CODE_LIMIT_FILES:
+		if r.Field == FieldMembers {
+			return fmt.Sprintf("the board has %d members, which is the limit", r.Limit),
+				"use a name from raftboard member list, or end a member that is not on the roster: raftboard member end NAME (frees its place from feature level 2 on)"
+		}
 		return fmt.Sprintf("%s: it would be %d, at most %d", r.Field, r.Got, r.Limit), "delete or shorten what nobody needs; that always passes"
 	case boardpb.Code_CODE_RATE_LIMITED:
 		return fmt.Sprintf("%d writes of files by one member within the window are the most there can be", r.Limit), "wait " + span(r.RetryAfterMs) + ", then write again"

@@ -30,7 +30,20 @@ func Reached(b *state.Board) *boardpb.Result {
 	if lack == 0 {
 		return nil
 	}
+	if key := b.LostInExecution(); key != "" {
+		return compactedExecution(b.Within(), key, lack)
+	}
 	return Explain(compactedAt(b.Rev(), lack))
+}
+
+func compactedExecution(execution, key string, lack uint64) *boardpb.Result {
+	r := &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Field: "execution", Key: key, OldestRev: lack,
+		Message: fmt.Sprintf("the history of %s no longer reaches back to execution %+q", key, clip(execution)),
+		Hint:    "read other keys by name or with a narrower pattern, or read a later execution; the setting history_versions keeps more from now on"}
+	if _, phase := state.PhaseOf(key); phase {
+		r.Hint = "read other phases by name, or a later execution from raftboard execution list; raftboard phase export saves phases for good"
+	}
+	return r
 }
 
 func compactedAt(rev, lack uint64) *boardpb.Result {

@@ -224,10 +224,10 @@ func Took(c *boardpb.Command, r *boardpb.Result) bool {
 // explainEscalated is about keys that wait for a supervisor.
 func explainEscalated(r *boardpb.Result) (message, hint string) {
 	keys := "some keys"
-	if n := len(r.Overlap); n > 0 { // given again: the list of then is not kept
-		keys = fmt.Sprintf("%+q", r.Overlap[:min(n, namedInText)])
+	if len(r.Overlap) > 0 { // given again: the list of then is not kept
+		keys = someKeys(r.Overlap)
 	}
-	return fmt.Sprintf("%s of %s wait for a supervisor, in conflict %s; the data is as it was", clip(keys), r.Key, r.Field),
+	return fmt.Sprintf("%s of %s wait for a supervisor, in conflict %s; the data is as it was", keys, r.Key, r.Field),
 		"work on the other keys; a supervisor decides with: raftboard phase settle " + r.Field
 }
 
@@ -254,18 +254,27 @@ func explainMissing(r *boardpb.Result) (message, hint string) {
 	return fmt.Sprintf("%s waits for phases that are not completed: %s", r.Key, clip(list)), "read one of them with a wait, and lock this one then"
 }
 
+// someKeys quotes the first keys of a list, and says so if there are more.
+func someKeys(keys []string) string {
+	text := clip(fmt.Sprintf("%+q", keys[:min(len(keys), namedInText)]))
+	if len(keys) > namedInText {
+		text += " and more"
+	}
+	return text
+}
+
 func explainOverlap(r *boardpb.Result) (message, hint string) {
 	both := "keys that you changed"
-	if n := len(r.Overlap); n > 0 { // given again: the list of then is not kept
-		both = fmt.Sprintf("%+q", r.Overlap[:min(n, namedInText)])
+	if len(r.Overlap) > 0 { // given again: the list of then is not kept
+		both = someKeys(r.Overlap)
 	}
-	return fmt.Sprintf("%s is at version %d (by %s), you read %d, and others changed since: %s. Re-read and reconcile", r.Key, r.Version, r.Author, r.YourVersion, clip(both)),
+	return fmt.Sprintf("%s is at version %d (by %s), you read %d, and others changed since: %s. Re-read and reconcile", r.Key, r.Version, r.Author, r.YourVersion, both),
 		fmt.Sprintf("the answer has the data as it is: merge, and write again with version_read %d", r.Version)
 }
 
 func explainSchema(r *boardpb.Result) (message, hint string) {
 	if r.Field == FieldPhases {
-		return fmt.Sprintf("%d phases, at most %d on a board", r.Got, r.Limit), "use another board"
+		return fmt.Sprintf("%d phases, at most %d on a board", r.Got, r.Limit), "reuse the phases with raftboard execution begin ID --fresh-phases, or use another board"
 	}
 	return fmt.Sprintf("key %q is not what %s expects there", clip(r.Field), r.Key), "see what it expects: raftboard phase list -o json"
 }

@@ -69,6 +69,9 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 	if b.Past() {
 		r.Message = fmt.Sprintf("%s was not yet written at rev %d", key, b.Rev())
 	}
+	if execution := b.Within(); execution != "" && !b.Past() && b.In("").Key(key) != nil {
+		r.Message = fmt.Sprintf("%s was not written in execution %+q", key, clip(execution))
+	}
 	if k != nil {
 		r.Version = k.Newest().Version
 		r.Message = fmt.Sprintf("%s was deleted at version %d", key, r.Version)

@@ -55,8 +55,23 @@ func Stats(b *state.Board) *Numbers {
 	n.Spaces = spaces(b)
 	n.ReadPairs = b.ReadPairs()
 	n.ReadPairs = n.ReadPairs[:min(len(n.ReadPairs), pairsShown)]
-	n.Advice = slices.Concat(adviseRoom(head), advise(b, n.Spaces), adviseReaders(b))
+	n.Advice = slices.Concat(adviseRoom(head), advise(b, n.Spaces), adviseReaders(b), adviseOmitted(n))
 	return n
+}
+
+// adviseOmitted says which lists of the statistics were cut at their limit.
+func adviseOmitted(n *Numbers) (out []string) {
+	if all := n.Counters.GetPersistentConflicts(); len(n.PersistentConflicts) == conflictsShown && all > conflictsShown {
+		out = append(out, fmt.Sprintf("only the newest %d of %d persistent conflicts are listed; the board's events have earlier ones", conflictsShown, all))
+	}
+	var listed uint64
+	for _, pair := range n.ReadPairs {
+		listed += pair.Count
+	}
+	if all := n.Counters.GetCrossReads(); len(n.ReadPairs) == pairsShown && listed < all {
+		out = append(out, fmt.Sprintf("the listed pairs of reader and author cover %d of %d reads; raftboard who-read KEY lists the readers of a key", listed, all))
+	}
+	return out
 }
 
 // OldestWhy tells what became of what was before the oldest rev that is served; "" if nothing was.

@@ -266,7 +266,9 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_STOPPING:
 		return fmt.Sprintf("board %s was closed at rev %d: it can be read, and takes no writes", r.Field, r.Limit),
 			"go on in a copy: raftboard board fork " + r.Field + " NEWNAME"
-	case boardpb.Code_CODE_LIMIT_BOARDS, boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_NAMESPACES,
+	case boardpb.Code_CODE_LIMIT_BOARDS:
+		return fmt.Sprintf("the cluster has %d boards, which is the limit", r.Limit), "delete one that is no longer needed: raftboard board delete NAME"
+	case boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_NAMESPACES,
 		boardpb.Code_CODE_LIMIT_CITES:
 		return fmt.Sprintf("%s: %d, at most %d", CodeName(r.Code), r.Got, r.Limit), "use fewer"
 	case boardpb.Code_CODE_LIMIT_LOOPS:

@@ -152,8 +152,11 @@ func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "wrong", Who: m.Invalidation.Author, Since: m.Invalidation.WallMs, About: ref + " was invalidated" + quoted(m.Invalidation.Reason),
 			Command: "raftboard trace " + ref})
 	} else if m != nil {
-		rows = append(rows, WhyRow{What: "wrong", About: "rests on invalidated " + strings.Join(m.RestsOn[:min(len(m.RestsOn), whyCiting)], ", "),
-			Command: "raftboard trace " + ref})
+		row := WhyRow{What: "wrong", About: state.RestsText(m, whyCiting), Command: "raftboard trace " + ref}
+		if state.MarkUnknown(m) {
+			row.What = "unchecked"
+		}
+		rows = append(rows, row)
 	}
 	var citing []string
 	more := false

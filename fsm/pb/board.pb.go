@@ -8183,7 +8183,7 @@ type Mark struct {
 	Ref           string                 `protobuf:"bytes,1,opt,name=ref,proto3" json:"ref,omitempty"`
 	Invalidation  *Invalidation          `protobuf:"bytes,2,opt,name=invalidation,proto3" json:"invalidation,omitempty"`      // of the record itself
 	RestsOn       []string               `protobuf:"bytes,3,rep,name=rests_on,json=restsOn,proto3" json:"rests_on,omitempty"` // invalidated records that it cites, directly or through others; at most 64
-	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`                     // there are more of them, or more to look through
+	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`                     // there may be more; with rests_on empty, it is not known whether there are any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -1,7 +1,6 @@
 package phase
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -176,8 +175,12 @@ func Detect(b *state.Board, actor *boardpb.Actor, id string, read uint64, keys [
 	newest := b.PhaseData(id, p.Version)
 	c := compare(newest, b.PhaseData(id, read), p.Version, &boardpb.PhaseWrite{VersionRead: &read, Patch: []byte("{}")})
 	out := Detected{Phase: p, ModifiedBy: newest.GetAuthor(), Theirs: few(c.theirs)}
-	for _, name := range out.Theirs {
-		if len(keys) == 0 || slices.Contains(keys, name) {
+	asked := make(map[string]bool, len(keys))
+	for _, name := range keys {
+		asked[name] = true
+	}
+	for _, name := range c.theirs {
+		if (len(keys) == 0 || asked[name]) && len(out.Overlap) < listed {
 			out.Overlap = append(out.Overlap, name)
 		}
 	}

@@ -52,16 +52,23 @@ func Why(b *state.Board, id string) (rows []board.WhyRow, r *boardpb.Result) {
 				rows = append(rows, board.WhyRow{What: "blocks", Who: o.Owner, Since: p.WallMs, About: other + " waits for it",
 					Command: "raftboard phase complete " + id + asOwner(p)})
 			}
-			return len(rows) < listed
+			return true
 		})
 	}
 	b.PhaseConflicts(func(c *boardpb.PhaseConflict) bool {
 		if c.Phase == id && c.Resolution == "" {
-			rows = append(rows, board.WhyRow{What: "disputed", Who: c.RaisedBy, Since: c.WallMs, About: "keys " + strings.Join(few(c.Overlap), ", "),
+			about := "keys " + strings.Join(few(c.Overlap), ", ")
+			if more := len(c.Overlap) - listed; more > 0 {
+				about += fmt.Sprintf(" and %d more", more)
+			}
+			rows = append(rows, board.WhyRow{What: "disputed", Who: c.RaisedBy, Since: c.WallMs, About: about,
 				Command: "raftboard phase settle " + c.Id + " DATA"})
 		}
-		return len(rows) < listed
+		return true
 	})
+	if more := len(rows) - listed; more > 0 {
+		rows = append(rows[:listed], board.WhyRow{What: "more", About: fmt.Sprintf("%d rows are left out", more), Command: "raftboard phase export"})
+	}
 	return rows, nil
 }
 

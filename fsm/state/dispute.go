@@ -33,7 +33,7 @@ func (x *Txn) OpenConflicts(phase string, each func(c *boardpb.PhaseConflict)) {
 // as many as there may be are open.
 func (x *Txn) PutPhaseConflict(c *boardpb.PhaseConflict) bool {
 	if x.PhaseConflict(c.Id) == nil {
-		if x.b.disputes.len() >= MaxPhaseConflicts && !x.dropDecided() {
+		if stagedLen(&x.disputes, &x.b.disputes) >= MaxPhaseConflicts && !x.dropDecided() {
 			return false
 		}
 		x.head.liveBytes += ConflictBytes(c)
@@ -45,8 +45,8 @@ func (x *Txn) PutPhaseConflict(c *boardpb.PhaseConflict) bool {
 // dropDecided gives up the conflict that was decided first of all that are kept.
 func (x *Txn) dropDecided() bool {
 	var oldest *boardpb.PhaseConflict
-	x.b.disputes.index.Scan(func(_ string, r *Record[*boardpb.PhaseConflict]) bool {
-		if c := r.newest(); c.Resolution != "" && (oldest == nil || c.ResolvedRev < oldest.ResolvedRev) {
+	x.b.disputes.index.Scan(func(key string, r *Record[*boardpb.PhaseConflict]) bool {
+		if c := r.newest(); c.Resolution != "" && x.disputes.lookup(key) == nil && (oldest == nil || c.ResolvedRev < oldest.ResolvedRev) {
 			oldest = c
 		}
 		return true

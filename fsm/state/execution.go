@@ -1,7 +1,6 @@
 package state
 
 import (
-	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -46,23 +45,8 @@ func (x *Txn) PutPastPhase(p *boardpb.Phase) {
 
 // TrimPastPhases gives up the phases that ended first: of each board MaxPhases are kept.
 func (x *Txn) TrimPastPhases() {
-	var oldest []string // with the rev in front, so in the order in which they go
-	surplus := x.b.pastPhases.len() + len(x.pastPhases.list) - MaxPhases
-	x.b.pastPhases.index.Scan(func(key string, r *Record[*boardpb.PastPhase]) bool {
-		if x.pastPhases.lookup(key) == nil {
-			oldest = append(oldest, revKey(r.newest().EndedRev, key))
-		} else {
-			surplus-- // it was replaced
-		}
-		return true
-	})
-	slices.Sort(oldest)
-	for _, at := range oldest[:min(max(surplus, 0), len(oldest))] {
-		_, key := splitRevKey(at)
-		old, _ := x.b.pastPhases.get(key)
-		x.head.liveBytes -= PastPhaseBytes(old)
-		x.pastPhases.put(key, nil, true)
-	}
+	surplus, staged := stagedLen(&x.pastPhases, &x.b.pastPhases)-MaxPhases, len(x.pastPhases.list)
+	x.dropPastPhases(func() bool { return len(x.pastPhases.list)-staged < surplus })
 }
 
 // PastPhaseBytes is what a phase of an earlier execution counts for against the board's cap.
@@ -95,10 +79,14 @@ func (b *Board) Executions(each func(v *boardpb.Execution) bool) {
 }
 
 // In is what one execution wrote on the board: the versions, the states of leases and the phases
-// of it. Events are chosen by EventFilter. "" is the board itself.
+// of it. Events are chosen by EventFilter. "" is the board itself. Whatever was read from it holds
+// only if Lack is 0 afterwards.
 func (b *Board) In(execution string) *Board {
 	then := *b
-	then.execution = execution
+	then.execution, then.scope = execution, nil
+	if execution != "" {
+		then.scope = b.newExecutionScope(execution)
+	}
 	return &then
 }
 
@@ -120,7 +108,7 @@ func (b *Board) within(k *Key) *Key {
 		}
 	}
 	if len(n.versions) == 0 {
-		return nil
+		return b.scope.trimmedKey(k)
 	}
 	return n
 }
@@ -128,7 +116,8 @@ func (b *Board) within(k *Key) *Key {
 // pastPhase is a phase of the ended execution that the board shows, or nil.
 func (b *Board) pastPhase(id string) *boardpb.PastPhase {
 	p, _ := b.pastPhases.get(pastPhaseKey(b.execution, id), b.at)
-	if p.GetEndedRev() > b.Rev() {
+	if p == nil || p.EndedRev > b.Rev() {
+		b.checkPastPhases(func(other string) bool { return other == id })
 		return nil
 	}
 	return p
@@ -136,6 +125,7 @@ func (b *Board) pastPhase(id string) *boardpb.PastPhase {
 
 // eachPastPhase calls each for the phases of the ended execution that the board shows.
 func (b *Board) eachPastPhase(from string, each func(id string, p *boardpb.Phase) bool) {
+	b.checkPastPhases(func(id string) bool { return id >= from })
 	b.pastPhases.ascend(pastPhaseKey(b.execution, from), b.at, func(key string, p *boardpb.PastPhase) bool {
 		id, mine := strings.CutPrefix(key, b.execution+"\x00")
 		return mine && (p.EndedRev > b.Rev() || each(id, p.Phase))

@@ -149,24 +149,27 @@ func (x *Txn) movePath(old, f *boardpb.File) {
 	}
 }
 
-// dropDeletedFile forgets one file that was deleted when too many are remembered: that with the
-// lowest number.
+// dropDeletedFile forgets one file that was deleted when too many are remembered: the one that was
+// deleted first, so that loops have time to hear of a deletion. Level 1 takes the lowest number.
 func (x *Txn) dropDeletedFile() {
 	if uint64(x.b.files.len()) < x.b.head.files.count+MaxDeletedFiles {
 		return
 	}
+	var first *boardpb.File
 	x.b.files.index.Scan(func(key string, r *Record[*boardpb.File]) bool {
-		f := r.newest()
-		if !f.Deleted || x.files.lookup(key) != nil {
-			return true
+		if f := r.newest(); f.Deleted && (first == nil || f.Rev < first.Rev) && x.files.lookup(key) == nil {
+			first = f
 		}
-		x.head.liveBytes -= FileBytes(f)
-		x.files.put(key, nil, true)
-		if ref := FileKey(f.Number); x.Readers(ref) != nil {
-			x.readers.put(ref, nil, true)
-		}
-		return false
+		return first == nil || x.AtLevel(Level2)
 	})
+	if first == nil {
+		return
+	}
+	x.head.liveBytes -= FileBytes(first)
+	x.files.put(numberKey(first.Number), nil, true)
+	if ref := FileKey(first.Number); x.Readers(ref) != nil {
+		x.readers.put(ref, nil, true)
+	}
 }
 
 // commitFiles applies what was staged of files.

@@ -71,16 +71,25 @@ func (b *board) followMark(ref string) {
 	}
 }
 
-// dropMarks gives up to limit marks up that nothing needs, while more says so.
+// dropMarks gives up to limit marks up that nothing needs, while more says so. From level 2 on the
+// oldest of them stays: it tells readers that a broken chain of citations may hide an invalidation.
 func (x *Txn) dropMarks(limit int, more func() bool) {
+	var oldest *boardpb.Invalidation
 	x.b.idle.Scan(func(ref string) bool {
 		if limit == 0 || !more() {
 			return false
 		}
 		limit--
-		if v := x.Invalidation(ref); v != nil && !slices.Contains(x.cited, ref) {
+		v := x.Invalidation(ref)
+		if v == nil || slices.Contains(x.cited, ref) {
+			return true
+		}
+		if x.AtLevel(Level2) && (oldest == nil || v.Rev < oldest.Rev) {
+			oldest, v = v, oldest
+		}
+		if v != nil {
 			x.head.liveBytes -= MarkBytes(v)
-			x.marks.put(ref, nil, true)
+			x.marks.put(v.Ref, nil, true)
 		}
 		return true
 	})

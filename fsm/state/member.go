@@ -14,20 +14,49 @@ func (x *Txn) Member(name string) *boardpb.Member {
 
 // MemberFor is a copy of a member's record, to be changed and put; nil if there is no room for
 // another. A guest, who was never registered, gives way when he has been silent for the window of
-// the limits.
+// the limits. From level 2 on, an ended member gives way too.
 func (x *Txn) MemberFor(name string) *boardpb.Member {
 	if m := x.Member(name); m != nil {
 		return CloneMember(m)
 	}
-	if x.b.members.len() >= MaxMembers && !x.dropGuest() {
+	if !x.makeRoomForMember() {
 		return nil
 	}
 	return &boardpb.Member{Name: name}
 }
 
+func (x *Txn) makeRoomForMember() bool {
+	if !x.AtLevel(Level2) {
+		return x.b.members.len() < MaxMembers || x.dropGuest()
+	}
+	return stagedLen(&x.members, &x.b.members) < MaxMembers || x.dropGuest() || x.dropEndedMember()
+}
+
+// dropEndedMember forgets the member that ended first. It spares the roster, because a member of the
+// roster without a record would be listed as pending again.
+func (x *Txn) dropEndedMember() bool {
+	onRoster := map[string]bool{}
+	for _, name := range x.Settings().GetFiles().GetMembers() {
+		onRoster[name] = true
+	}
+	var first *boardpb.Member
+	x.Members(func(m *boardpb.Member) {
+		if m.State == boardpb.MemberState_MEMBER_STATE_ENDED && !onRoster[m.Name] && (first == nil || m.EndedRev < first.EndedRev) {
+			first = m
+		}
+	})
+	if first != nil {
+		x.members.put(first.Name, nil, true)
+	}
+	return first != nil
+}
+
 func (x *Txn) dropGuest() (dropped bool) {
 	window := FileLimitsOf(x.Settings()).WindowMs
 	x.b.members.index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
+		if x.AtLevel(Level2) && x.members.lookup(name) != nil {
+			return true // this Txn has dropped it or heard from it
+		}
 		m := r.newest()
 		if dropped = m.State == boardpb.MemberState_MEMBER_STATE_UNSPECIFIED && x.T()-m.LastTMs >= window; dropped {
 			x.members.put(name, nil, true)
@@ -83,6 +112,13 @@ func (x *Txn) AtWork(waits map[string]bool) func(principal string) bool {
 func (x *Txn) TellEnded(loop string, upTo uint64) {
 	old := x.FileSeen(loop)
 	x.seen.put(loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: upTo}, false)
+}
+
+// SkipEndedMembers keeps a new loop from being told of the members that ended before it was opened.
+func (x *Txn) SkipEndedMembers(loop string) {
+	if x.AtLevel(Level2) && x.b.members.len() > 0 {
+		x.TellEnded(loop, x.Head())
+	}
 }
 
 // CloneMember copies a record; its lists are shared.

@@ -36,6 +36,9 @@ func (b *Board) Rev() uint64 {
 // Lack is the lowest rev at which everything that was read through this Board is retained,
 // if what was read does not reach back to the rev it shows; else 0.
 func (b *Board) Lack() uint64 {
+	if b.LostInExecution() != "" {
+		return b.scope.lostRev
+	}
 	if b.past == nil {
 		return 0
 	}
@@ -63,13 +66,12 @@ func (p *past) miss(rev uint64) {
 
 // reach notes, when a Key is looked at, that it does not reach back.
 type reach struct {
-	past *past
-	from uint64
+	miss func()
 }
 
 func (r *reach) look() {
 	if r != nil {
-		r.past.miss(r.from)
+		r.miss()
 	}
 }
 
@@ -93,9 +95,14 @@ func (p *past) key(k *Key) *Key {
 		p.miss(p.forgotten)
 		return nil
 	default:
-		gone := &boardpb.Entry{Key: oldest.Key, Version: oldest.Version - 1, Deleted: true}
-		return &Key{series: series[*boardpb.Entry]{versions: []*boardpb.Entry{gone}}, missed: &reach{p, oldest.Rev}}
+		return unreachedKey(oldest, func() { p.miss(oldest.Rev) })
 	}
+}
+
+// unreachedKey stands for the dropped versions before oldest. It calls miss when a read looks at it.
+func unreachedKey(oldest *boardpb.Entry, miss func()) *Key {
+	gone := &boardpb.Entry{Key: oldest.Key, Version: oldest.Version - 1, Deleted: true}
+	return &Key{series: series[*boardpb.Entry]{versions: []*boardpb.Entry{gone}}, missed: &reach{miss}}
 }
 
 func lastDeleted(versions []*boardpb.Entry) uint64 {

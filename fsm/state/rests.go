@@ -1,7 +1,9 @@
 package state
 
 import (
+	"math"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -15,7 +17,8 @@ const MaxRestsOn = 64
 // Mark is what a reader must know of an entry, or nil: that it was invalidated, and which
 // invalidated records it rests on, directly or through others, as far as those are retained
 // (SPEC F-18, F-31). It takes no time where nothing was invalidated, and a record that many
-// entries rest on is looked at once for all that are read through one Board.
+// entries rest on is looked at once for all that are read through one Board. Where citations
+// cannot be followed to their end, the Mark has More set.
 func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 	if e == nil || b.marks.len() == 0 {
 		return nil
@@ -23,13 +26,43 @@ func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
 	m := &boardpb.Mark{Ref: EntryRef(e)}
 	m.Invalidation = b.Invalidation(m.Ref)
 	if len(e.Cites) > 0 {
-		rests := b.restsOn(m.Ref, e.Cites)
+		rests := b.restsOn(m.Ref, e)
 		m.RestsOn, m.More = rests.on, rests.more
 	}
 	if m.Invalidation == nil && len(m.RestsOn) == 0 && !m.More {
 		return nil
 	}
 	return m
+}
+
+// MarkUnknown tells whether a Mark says only that its record may rest on an invalidated one.
+func MarkUnknown(m *boardpb.Mark) bool {
+	return m.GetMore() && len(m.RestsOn) == 0 && m.Invalidation == nil
+}
+
+// RestsText says what a record rests on and names at most limit refs. It is "" if there is nothing to say.
+func RestsText(m *boardpb.Mark, limit int) string {
+	refs := m.GetRestsOn()
+	if len(refs) == 0 {
+		if m.GetMore() {
+			return "validity of its sources not known"
+		}
+		return ""
+	}
+	text := "rests on invalidated " + strings.Join(refs[:min(len(refs), limit)], ", ")
+	switch {
+	case len(refs) > limit:
+		return text + " and more"
+	case m.More:
+		return text + " and perhaps more"
+	}
+	return text
+}
+
+// ancestry is what the reads through one Board have found out about citations.
+type ancestry struct {
+	byRef           map[string]*resting
+	firstInvalidRev *uint64 // see mayRestOnInvalid; nil until it is needed
 }
 
 // resting is which invalidated records one rests on; more: and perhaps on others.
@@ -41,41 +74,80 @@ type resting struct {
 // walked is a record on the way from an entry down to what it rests on.
 type walked struct {
 	ref   string
-	cites []string
+	entry *boardpb.Entry
 	next  int // of cites
 }
 
 // restsOn finds what a record rests on: first what all that it cites rest on, then it. Depth is
 // in a list and not in calls, since a chain may be as long as the board.
-func (b *Board) restsOn(ref string, cites []string) *resting {
+func (b *Board) restsOn(ref string, e *boardpb.Entry) *resting {
 	if b.rests == nil {
-		b.rests = map[string]*resting{}
+		b.rests = &ancestry{byRef: map[string]*resting{}}
 	}
-	if known := b.rests[ref]; known != nil {
-		return known
+	known := b.rests.byRef
+	if known[ref] != nil {
+		return known[ref]
 	}
-	way := []walked{{ref: ref, cites: cites}}
-	b.rests[ref] = &resting{} // citations make no circle; a file from elsewhere might
+	way := []walked{{ref: ref, entry: e}}
+	known[ref] = &resting{} // citations make no circle; a file from elsewhere might
 	for len(way) > 0 {
 		at := &way[len(way)-1]
-		if at.next == len(at.cites) {
-			b.rests[at.ref].gather(b, at.cites)
+		if at.next == len(at.entry.Cites) {
+			known[at.ref].gather(b, at.entry)
 			way = way[:len(way)-1]
 			continue
 		}
-		cited := at.cites[at.next]
+		cited := at.entry.Cites[at.next]
 		at.next++
-		if b.rests[cited] == nil && len(b.rests) < maxAncestors {
-			b.rests[cited] = &resting{}
-			way = append(way, walked{ref: cited, cites: b.CitesOf(cited)})
+		if known[cited] != nil || len(known) >= maxAncestors || !canCite(cited) {
+			continue
+		}
+		if below := b.EntryByRef(cited); below != nil {
+			known[cited] = &resting{}
+			way = append(way, walked{ref: cited, entry: below})
 		}
 	}
-	return b.rests[ref]
+	return known[ref]
+}
+
+// canCite tells whether a stored ref is of a kind of record that has citations of its own.
+func canCite(ref string) bool {
+	kind, _, _ := strings.Cut(ref, ":")
+	return RefKind(kind) == RefKey || RefKind(kind) == RefMessage
+}
+
+// mayHideInvalid tells whether a cited record that the walk left out, because it is gone or because
+// there were too many, may rest on an invalidated one.
+func (b *Board) mayHideInvalid(cited string, citedAtRev uint64) bool {
+	if !canCite(cited) {
+		return false
+	}
+	if e := b.EntryByRef(cited); e != nil {
+		return len(e.Cites) > 0 && b.mayRestOnInvalid(e.Rev)
+	}
+	// If it was invalidated itself, the mark already names it.
+	return b.Invalidation(cited) == nil && b.mayRestOnInvalid(citedAtRev)
+}
+
+// mayRestOnInvalid tells whether any invalidated record may have been written by a rev. A record
+// cannot cite a later one, so later invalidated records cast no doubt on it.
+func (b *Board) mayRestOnInvalid(rev uint64) bool {
+	if b.rests.firstInvalidRev == nil {
+		first := uint64(math.MaxUint64)
+		b.marks.ascend("", b.at, func(ref string, v *boardpb.Invalidation) bool {
+			if v.Rev <= b.Rev() {
+				first = min(first, b.EntryByRef(ref).GetRev()) // 0 if the record is gone
+			}
+			return first > 0
+		})
+		b.rests.firstInvalidRev = &first
+	}
+	return *b.rests.firstInvalidRev <= rev
 }
 
 // gather puts together what a record rests on, the nearest first: what it cites, and what that
 // rests on.
-func (r *resting) gather(b *Board, cites []string) {
+func (r *resting) gather(b *Board, e *boardpb.Entry) {
 	add := func(ref string) {
 		switch {
 		case slices.Contains(r.on, ref):
@@ -85,15 +157,15 @@ func (r *resting) gather(b *Board, cites []string) {
 			r.on = append(r.on, ref)
 		}
 	}
-	for _, cited := range cites {
+	for _, cited := range e.Cites {
 		if b.Invalidation(cited) != nil {
 			add(cited)
 		}
 	}
-	for _, cited := range cites {
-		below := b.rests[cited]
-		if below == nil { // there were too many
-			r.more = true
+	for _, cited := range e.Cites {
+		below := b.rests.byRef[cited]
+		if below == nil {
+			r.more = r.more || b.mayHideInvalid(cited, e.Rev)
 			continue
 		}
 		r.more = r.more || below.more

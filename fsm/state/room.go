@@ -7,7 +7,7 @@ import (
 // MakeRoom tells whether need more bytes fit under the board's cap. If they don't, it first gives
 // up marks that nothing needs, then the oldest history of set-like keys (SPEC F-32), then the
 // numbers of keys that are long gone, at most CompactPerWrite of each and what a large need takes, then the oldest history
-// of files; lost history is said by one compaction event. The key that is about to be written keeps its numbers.
+// of files and of phases; lost history is said by one compaction event. The key that is about to be written keeps its numbers.
 func (x *Txn) MakeRoom(key string, need uint64) bool {
 	limit := x.b.maxBytes()
 	full := func(uint64) bool { return x.head.liveBytes+need > limit }
@@ -20,7 +20,8 @@ func (x *Txn) MakeRoom(key string, need uint64) bool {
 	if full(0) {
 		x.dropTombs(key, CompactPerWrite, func() bool { return full(0) })
 	}
-	x.gaveUp(max(highest, x.dropFileChanges(func(*boardpb.FileChange) bool { return full(0) })))
+	highest = max(highest, x.dropFileChanges(func(*boardpb.FileChange) bool { return full(0) }))
+	x.gaveUp(max(highest, x.dropPhaseHistory(func() bool { return full(0) })))
 	return !full(0)
 }
 
@@ -153,6 +154,9 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 func (x *Txn) CompactBefore(rev uint64) {
 	x.dropOld(1<<31, func(replaced uint64) bool { return replaced <= rev })
 	x.dropFileChanges(func(c *boardpb.FileChange) bool { return c.Rev <= rev })
+	if x.AtLevel(Level2) {
+		x.dropOldPhaseData(func(replaced uint64) bool { return replaced <= rev })
+	}
 	x.compactEvents = rev
 	x.head.compactedRev = max(x.head.compactedRev, rev)
 }
@@ -193,4 +197,18 @@ func (b *board) followVersions(key string, old, k *Key) {
 	for i := len(k.versions) - 2; i >= 0 && k.versions[i].Version >= known; i-- {
 		b.old.Set(replaced{k.versions[i+1].Rev, k.versions[i].Version, key})
 	}
+}
+
+// stagedLen is how many records a table will have after the staged changes.
+func stagedLen[V any](c *staged[V], t *Table[V]) int {
+	n := t.len()
+	for i := range c.list {
+		switch _, exists := t.get(c.list[i].key); {
+		case exists && c.list[i].drop:
+			n--
+		case !exists && !c.list[i].drop:
+			n++
+		}
+	}
+	return n
 }

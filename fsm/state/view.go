@@ -189,9 +189,10 @@ type Board struct {
 	*published
 	view      *View
 	implicit  bool
-	past      *past               // not nil: the board as it was at a rev
-	execution string              // not "": only what was written in it
-	rests     map[string]*resting // by ref, as far as it was asked for
+	past      *past           // not nil: the board as it was at a rev
+	execution string          // not "": only what was written in it
+	scope     *executionScope // set together with execution
+	rests     *ancestry       // nil until a mark is asked for
 }
 
 func (b *Board) Name() string                     { return b.name }

@@ -2,9 +2,9 @@ package view
 
 import (
 	"fmt"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // shortestLine is less than any line of an entry has: a time, a key, a version, an author.
@@ -39,15 +39,10 @@ const restsNamed = 2
 
 // rests is what a line says of what its entry rests on.
 func rests(m *boardpb.Mark) string {
-	if m == nil || len(m.RestsOn) == 0 && !m.More {
-		return ""
+	if text := state.RestsText(m, restsNamed); text != "" {
+		return " [" + text + "]"
 	}
-	named := m.RestsOn[:min(len(m.RestsOn), restsNamed)]
-	more := ""
-	if m.More || len(m.RestsOn) > len(named) {
-		more = " and more"
-	}
-	return " [rests on invalidated " + strings.Join(named, ", ") + more + "]"
+	return ""
 }
 
 // stubChars is how much of a value a stub shows at least.

@@ -93,12 +93,17 @@ func wrong(b *state.Board, entries []*boardpb.Entry) string {
 		return ""
 	}
 	var named []string
-	more := 0
+	more, unknown := 0, 0
 	for _, e := range entries {
 		m := b.Mark(e)
 		text := ""
 		switch {
 		case m == nil:
+			continue
+		case state.MarkUnknown(m) && len(entries) == 1:
+			return rests(m)
+		case state.MarkUnknown(m): // counted apart, so that they don't crowd out what is known to be wrong
+			unknown++
 			continue
 		case m.Invalidation != nil:
 			text = fmt.Sprintf(" [%s@%d was invalidated by %s]", e.Key, e.Version, m.Invalidation.Author)
@@ -113,6 +118,9 @@ func wrong(b *state.Board, entries []*boardpb.Entry) string {
 	}
 	if more > 0 {
 		named = append(named, fmt.Sprintf(" [and %d more]", more))
+	}
+	if unknown > 0 {
+		named = append(named, fmt.Sprintf(" [validity of sources not known for %d of the items]", unknown))
 	}
 	return strings.Join(named, "")
 }

@@ -12,6 +12,8 @@ import (
 // The bounds of a view.
 const (
 	DefaultTokens = 2000
+	MinTokens     = 6   // hold the bare count of any board
+	FullTokens    = 128 // hold the fence, the heading and the footer of any view
 	MaxTokens     = 50_000
 	MaxPatterns   = 64 // subscriptions, and pins
 	minNonce      = 8
@@ -141,6 +143,9 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 	switch {
 	case limit == 0:
 		limit = DefaultTokens
+	case limit < MinTokens:
+		return nil, limited(bad("limit_tokens", fmt.Sprintf("limit_tokens is %d, at least %d", limit, MinTokens),
+			fmt.Sprintf("ask for %d or more; a smaller view may hold only the number of entries", FullTokens)), limit, MinTokens)
 	case limit > MaxTokens:
 		return nil, limited(bad("limit_tokens", fmt.Sprintf("limit_tokens is %d, at most %d", limit, MaxTokens),
 			"ask for less; raftboard dump exports a board"), limit, MaxTokens)
@@ -157,10 +162,6 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 		return nil, refused
 	}
 	p.places = p.placesOf(len(b.Schema().Spaces()))
-	if need := p.least(b); need > p.chars {
-		return nil, limited(bad("limit_tokens", fmt.Sprintf("limit_tokens is %d; what encloses the entries takes %d alone",
-			limit, need/4+1), "raise it"), limit, need/4+1)
-	}
 	return p, nil
 }
 

@@ -35,6 +35,9 @@ func Render(b *state.Board, q Request) (*View, *boardpb.Result) {
 	if s.dropped() > 0 { // the footer takes room too: as much as it could, and not more
 		s = p.fill(c, p.chars-p.frame(b)-len(footer(c.rest.count+c.pinned(), c.pinned(), 0, 0))-1, p.chars)
 	}
+	if s.room < 0 { // not even the fence and the footer fit; a bare count has no agent's words to fence
+		return &View{Text: fmt.Sprintf("(%d not shown)", s.dropped()), NotShown: s.dropped(), MissingPins: s.missingPins}, nil
+	}
 	return p.write(b, s), nil
 }
 
@@ -56,12 +59,6 @@ func tag(slash, nonce string) string {
 // frame is how many characters stand around the entries, each line with its end.
 func (p *plan) frame(b *state.Board) int {
 	return len(tag("", p.nonce)) + len(tag("/", p.nonce)) + len(heading(b)) + 2
-}
-
-// least is frame with the largest footer there can be.
-func (p *plan) least(b *state.Board) int {
-	most := int(^uint32(0))
-	return p.frame(b) + len(footer(most, most, -62_167_219_200_000, -62_167_219_200_000)) + 1
 }
 
 // footer says what is missing and how to see it (SPEC VW-7).

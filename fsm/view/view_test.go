@@ -211,7 +211,7 @@ func TestT62AViewIsNotEverything(t *testing.T) {
 		"forbidden subscribe/0":              {Subscribe: []string{"**"}},
 		"forbidden pinned/0":                 {Subscribe: []string{"facts/*"}, Pinned: []string{"*/**"}},
 		"undeclared_namespace subscribe/0":   {Subscribe: []string{"nosuch/*"}},
-		"bad_request limit_tokens":           {Subscribe: []string{"facts/*"}, LimitTokens: 20},
+		"bad_request limit_tokens":           {Subscribe: []string{"facts/*"}, LimitTokens: view.MinTokens - 1},
 		"bad_request limit_tokens above max": {Subscribe: []string{"facts/*"}, LimitTokens: view.MaxTokens + 1},
 		"bad_request nonce":                  {Subscribe: []string{"facts/*"}, Nonce: "a>b<c d e f"},
 		"bad_request subscribe 65":           {Subscribe: slices.Repeat([]string{"facts/*"}, 65)},

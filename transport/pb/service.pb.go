@@ -3291,6 +3291,7 @@ type ListItem struct {
 	Invalidated        bool                   `protobuf:"varint,9,opt,name=invalidated,proto3" json:"invalidated,omitempty"`
 	RestsOnInvalidated bool                   `protobuf:"varint,10,opt,name=rests_on_invalidated,json=restsOnInvalidated,proto3" json:"rests_on_invalidated,omitempty"`
 	Summary            string                 `protobuf:"bytes,11,opt,name=summary,proto3" json:"summary,omitempty"`
+	RestsOnUnknown     bool                   `protobuf:"varint,12,opt,name=rests_on_unknown,json=restsOnUnknown,proto3" json:"rests_on_unknown,omitempty"` // its citations cannot be followed to their end, and may lead to an invalidated record
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -3400,6 +3401,13 @@ func (x *ListItem) GetSummary() string {
 		return x.Summary
 	}
 	return ""
+}
+
+func (x *ListItem) GetRestsOnUnknown() bool {
+	if x != nil {
+		return x.RestsOnUnknown
+	}
+	return false
 }
 
 type ListAnswer struct {
@@ -4640,6 +4648,7 @@ type ContentAnswer struct {
 	Text          string                 `protobuf:"bytes,16,opt,name=text,proto3" json:"text,omitempty"`                                      // all of this for an agent, between fence tags
 	FirstVersion  uint64                 `protobuf:"varint,17,opt,name=first_version,json=firstVersion,proto3" json:"first_version,omitempty"` // of what the content shows a part of: a version or an item,
 	LastVersion   uint64                 `protobuf:"varint,18,opt,name=last_version,json=lastVersion,proto3" json:"last_version,omitempty"`    // and the last one; 0: nothing
+	MarksOmitted  uint64                 `protobuf:"varint,19,opt,name=marks_omitted,json=marksOmitted,proto3" json:"marks_omitted,omitempty"` // marks beyond those; history has the mark of every part
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4796,6 +4805,13 @@ func (x *ContentAnswer) GetFirstVersion() uint64 {
 func (x *ContentAnswer) GetLastVersion() uint64 {
 	if x != nil {
 		return x.LastVersion
+	}
+	return 0
+}
+
+func (x *ContentAnswer) GetMarksOmitted() uint64 {
+	if x != nil {
+		return x.MarksOmitted
 	}
 	return 0
 }
@@ -5058,6 +5074,7 @@ type ConflictsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conflicts     []*pb.PhaseConflict    `protobuf:"bytes,1,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
 	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	ForgottenRev  uint64                 `protobuf:"varint,3,opt,name=forgotten_rev,json=forgottenRev,proto3" json:"forgotten_rev,omitempty"` // with decided: conflicts that were decided up to this rev are no longer all kept
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5104,6 +5121,13 @@ func (x *ConflictsAnswer) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *ConflictsAnswer) GetForgottenRev() uint64 {
+	if x != nil {
+		return x.ForgottenRev
+	}
+	return 0
 }
 
 // DetectAnswer is advice: the write looks again.
@@ -9535,7 +9559,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x19.raftboard.board.v1.EntryR\aentries\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12%\n" +
 	"\x0eoldest_version\x18\x03 \x01(\x04R\roldestVersion\x12.\n" +
-	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"\xa6\x02\n" +
+	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"\xd0\x02\n" +
 	"\bListItem\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x16\n" +
@@ -9548,7 +9572,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vinvalidated\x18\t \x01(\bR\vinvalidated\x120\n" +
 	"\x14rests_on_invalidated\x18\n" +
 	" \x01(\bR\x12restsOnInvalidated\x12\x18\n" +
-	"\asummary\x18\v \x01(\tR\asummary\"b\n" +
+	"\asummary\x18\v \x01(\tR\asummary\x12(\n" +
+	"\x10rests_on_unknown\x18\f \x01(\bR\x0erestsOnUnknown\"b\n" +
 	"\n" +
 	"ListAnswer\x12,\n" +
 	"\x05items\x18\x01 \x03(\v2\x16.raftboard.v1.ListItemR\x05items\x12\x12\n" +
@@ -9670,7 +9695,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06tokens\x18\x02 \x01(\rR\x06tokens\x12\x14\n" +
 	"\x05shown\x18\x03 \x03(\tR\x05shown\x12\x1b\n" +
 	"\tnot_shown\x18\x04 \x01(\x04R\bnotShown\x12!\n" +
-	"\fmissing_pins\x18\x05 \x01(\x04R\vmissingPins\"\xe8\x03\n" +
+	"\fmissing_pins\x18\x05 \x01(\x04R\vmissingPins\"\x8d\x04\n" +
 	"\rContentAnswer\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\tR\acontent\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12\x18\n" +
@@ -9691,7 +9716,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05marks\x18\x0f \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x12\n" +
 	"\x04text\x18\x10 \x01(\tR\x04text\x12#\n" +
 	"\rfirst_version\x18\x11 \x01(\x04R\ffirstVersion\x12!\n" +
-	"\flast_version\x18\x12 \x01(\x04R\vlastVersion\"\xfd\x01\n" +
+	"\flast_version\x18\x12 \x01(\x04R\vlastVersion\x12#\n" +
+	"\rmarks_omitted\x18\x13 \x01(\x04R\fmarksOmitted\"\xfd\x01\n" +
 	"\vTraceAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12,\n" +
 	"\x04mark\x18\x02 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\x12*\n" +
@@ -9712,10 +9738,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x11locked_until_t_ms\x18\x04 \x01(\x03R\x0elockedUntilTMs\x12/\n" +
 	"\x14locked_until_wall_ms\x18\x05 \x01(\x03R\x11lockedUntilWallMs\x12'\n" +
 	"\x0flock_generation\x18\x06 \x01(\x04R\x0elockGeneration\x12\x1b\n" +
-	"\tnot_ready\x18\a \x01(\bR\bnotReady\"f\n" +
+	"\tnot_ready\x18\a \x01(\bR\bnotReady\"\x8b\x01\n" +
 	"\x0fConflictsAnswer\x12?\n" +
 	"\tconflicts\x18\x01 \x03(\v2!.raftboard.board.v1.PhaseConflictR\tconflicts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xa2\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\x12#\n" +
+	"\rforgotten_rev\x18\x03 \x01(\x04R\fforgottenRev\"\xa2\x02\n" +
 	"\fDetectAnswer\x12\x1a\n" +
 	"\bconflict\x18\x01 \x01(\bR\bconflict\x12!\n" +
 	"\fversion_read\x18\x02 \x01(\x04R\vversionRead\x12'\n" +

@@ -1,0 +1,104 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// executionScope records whether a read of one execution needed something that the board no longer keeps.
+type executionScope struct {
+	ran     bool   // false if the execution is known never to have run
+	began   uint64 // the rev that first began it, or 0 if that is forgotten
+	lostKey string // the first key or PhaseKey that a read needed in vain
+	lostRev uint64 // its history is whole from this rev on
+}
+
+func (b *Board) newExecutionScope(id string) *executionScope {
+	s := &executionScope{ran: b.head.forgottenExecutions > 0}
+	b.Executions(func(v *boardpb.Execution) bool {
+		if v.Id == id {
+			s.ran, s.began = true, v.Rev
+		}
+		return v.Id != id
+	})
+	return s
+}
+
+func (s *executionScope) miss(key string, rev uint64) {
+	if s.lostKey == "" {
+		s.lostKey, s.lostRev = key, rev
+	}
+}
+
+// LostInExecution names a key or a phase that a read through this Board needed, and whose record of
+// the chosen execution is no longer kept. It returns "" if the reads were complete.
+func (b *Board) LostInExecution() string {
+	if b.scope == nil {
+		return ""
+	}
+	return b.scope.lostKey
+}
+
+// trimmedKey handles a key that has no retained version of the execution. It returns nil if the
+// execution cannot have written the key, and otherwise a placeholder that fails the read that uses it.
+func (s *executionScope) trimmedKey(k *Key) *Key {
+	oldest := k.versions[0]
+	if oldest.First || !s.ran || oldest.Rev < s.began {
+		return nil
+	}
+	return unreachedKey(oldest, func() { s.miss(oldest.Key, oldest.Rev) })
+}
+
+// checkPastPhases fails the read if the ended execution left a wanted phase that has been dropped.
+// Phases are never deleted, so it left every phase of today that existed when it ended.
+func (b *Board) checkPastPhases(wanted func(id string) bool) {
+	firstKept := b.firstPastPhase()
+	end := b.executionEnd(firstKept)
+	if !end.GetFreshPhases() {
+		return
+	}
+	b.phases.ascend("", b.at, func(id string, rec *phaseRecord) bool {
+		if firstKept != nil && id >= firstKept.Phase.GetId() {
+			return false // the phases of one execution are dropped in the order of their ids
+		}
+		oldest, reached := rec.at(end.Rev)
+		if wanted(id) && (reached || oldest.States > 1 && oldest.CreatedWallMs <= end.WallMs) {
+			b.scope.miss(PhaseKey(id), end.Rev)
+		}
+		return true
+	})
+}
+
+func (b *Board) firstPastPhase() (first *boardpb.PastPhase) {
+	prefix := pastPhaseKey(b.execution, "")
+	b.pastPhases.ascend(prefix, b.at, func(key string, p *boardpb.PastPhase) bool {
+		if strings.HasPrefix(key, prefix) && p.EndedRev <= b.Rev() {
+			first = p
+		}
+		return false
+	})
+	return first
+}
+
+// executionEnd returns the last execution that followed the chosen one with fresh phases, or nil.
+// If the chosen one may be forgotten, it returns the latest time at which that can have happened.
+func (b *Board) executionEnd(kept *boardpb.PastPhase) (end *boardpb.Execution) {
+	previous, oldestWallMs := "", b.Wall()
+	b.Executions(func(v *boardpb.Execution) bool {
+		if previous == b.execution && v.FreshPhases {
+			end = v
+		}
+		previous, oldestWallMs = v.Id, min(oldestWallMs, v.WallMs)
+		return true
+	})
+	switch {
+	case end != nil:
+		return end
+	case kept != nil:
+		return &boardpb.Execution{Rev: kept.EndedRev, WallMs: oldestWallMs, FreshPhases: true}
+	case b.scope.ran && b.scope.began == 0:
+		return &boardpb.Execution{Rev: b.head.forgottenExecutions, WallMs: oldestWallMs, FreshPhases: true}
+	}
+	return nil
+}
