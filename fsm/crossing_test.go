@@ -74,6 +74,12 @@ func TestInputPassesAtItsLimitAndIsRefusedAbove(t *testing.T) {
 			t.Errorf("%s above %d is not refused with the limit: %v", c.format, c.limit, got)
 		}
 	}
+	if got := r.try(`node_put{node{id:"i" name:%q}}`, text(state.MaxNodeText+1)); got.Limit != state.MaxNodeText {
+		t.Errorf("a node's name that is too long: %v", got)
+	}
+	if _, got := board.NewEventQuery(r.board(), board.EventFilter{Patterns: strings.Fields(numbered("facts/%d", 65))}); !strings.Contains(got.GetMessage(), "64") {
+		t.Errorf("too many patterns in an event filter: %v", got)
+	}
 	if _, got := view.Render(r.board(), view.Request{Subscribe: strings.Fields(numbered("facts/%d", view.MaxPatterns+1))}); got.GetLimit() != view.MaxPatterns {
 		t.Errorf("too many patterns in a view: %v", got)
 	}
@@ -303,7 +309,11 @@ func TestTextsSayWhatTheyLeaveOut(t *testing.T) {
 		r.must(`invalidate{ref:"findings/a@%d"}`, version)
 	}
 	r.must(`append{key:"facts/b" value:"1" cites:["findings/a@1","findings/a@2","findings/a@3","findings/a@4"]}`)
+	for range 6 {
+		r.must(`loop:%q seq:1 floor:1 claim{key:"claims/a" wait_ms:1000}`, r.must(`loop_open{}`).Loop)
+	}
 	b := r.board()
+	waiters, _ := board.Why(b, "claims/a")
 	content, _ := view.Content(b, view.Part{Entries: b.Key("findings/a").Versions()}, "")
 	line, _ := view.Render(b, view.Request{Subscribe: []string{"facts/b"}})
 	cited, _ := board.Why(b, "facts/a")
@@ -313,6 +323,7 @@ func TestTextsSayWhatTheyLeaveOut(t *testing.T) {
 	for text, want := range map[string]string{
 		content:                     "[and 2 more]",
 		line.Text:                   "findings/a@2 and more]",
+		fmt.Sprint(waiters):         "2 more",
 		fmt.Sprint(cited):           "and more",
 		fmt.Sprint(rests):           "findings/a@3 and more",
 		r.try(replace, "a").Message: "10 and perhaps more",
