@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -123,22 +122,15 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 	return opts.Check(unsent)
 }
 
-// backlogOffset returns how many items of a list an interrupted run has sent. If the token may not
-// read the statistics it returns 0, so that the whole list is checked.
+// backlogOffset returns how many items of a list an earlier run has sent.
 func (b *Board) backlogOffset(ctx context.Context, id string) (int, error) {
-	stats, _, err := b.Stats(ctx, ReadOptions{})
-	if err != nil && !errors.Is(err, ErrForbidden) {
-		return 0, err
-	}
-	offset := 0
-	for _, space := range stats.GetSpaces() {
-		for _, unfinished := range space.GetUsage().GetBacklogs() {
-			if strings.HasSuffix(unfinished.GetId(), id) { // the board puts the producer in front
-				offset = max(offset, int(unfinished.GetOffset()))
-			}
+	board, _, err := b.Describe(ctx, ReadOptions{})
+	for _, known := range board.GetBacklogs() {
+		if known.GetId() == id {
+			return int(known.GetOffset()), nil
 		}
 	}
-	return offset, nil
+	return 0, err
 }
 
 func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {

@@ -244,3 +244,30 @@ func TestEndedLoopsGiveWayFromLevel2On(t *testing.T) {
 		}
 	}
 }
+
+func TestABoardRemembersUnfinishedListsLongerThanCompleteOnes(t *testing.T) {
+	r := newQueueRig(t)
+	r.must("board.set default claims/* leased keep_for:1s ; results/*/** owned")
+	post := func(list string, total int, want uint64) {
+		t.Helper()
+		r.now += 1000
+		got := r.must("enqueue skip backlog=%s total=%d claims/%s 1", list, total, list).Tally.Posted
+		if got != want {
+			t.Fatalf("list %s posted %d items, want %d", list, got, want)
+		}
+		if got > 0 {
+			r.finishNext("claims/*")
+		}
+	}
+	post("unfinished", 2, 1)
+	for i := range state.MaxBacklogs {
+		post(fmt.Sprint("complete", i), 1, 1)
+	}
+	post("complete1", 1, 0)
+	post("complete0", 1, 1)
+	r.now += state.BacklogKeptMs
+	post("complete1", 1, 1)
+	r.must("purge claims/* done")
+	post("complete1", 1, 1)
+	post("unfinished", 2, 0)
+}

@@ -5,26 +5,24 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
 
-const (
-	nearlyFullPercent = 80
-	// maxCapWarnings keeps the single line of `status --check` readable beside thousands of boards.
-	maxCapWarnings = 5
-)
+// maxCapWarnings keeps the single line of `status --check` readable beside thousands of boards.
+const maxCapWarnings = 5
 
 // capWarnings names the open boards that are nearly full, the fullest first.
 func capWarnings(boards []*wirepb.BoardRow) (warnings []string) {
 	percent := func(b *wirepb.BoardRow) uint64 { return 100 * b.LiveBytes / b.MaxBytes }
 	full := slices.DeleteFunc(slices.Clone(boards), func(b *wirepb.BoardRow) bool {
-		return b.ClosedRev != 0 || b.MaxBytes == 0 || percent(b) < nearlyFullPercent
+		return b.ClosedRev != 0 || b.MaxBytes == 0 || percent(b) < board.NearlyFullPercent
 	})
 	slices.SortStableFunc(full, func(a, b *wirepb.BoardRow) int { return cmp.Compare(percent(b), percent(a)) })
 	for i, b := range full {
 		if i == maxCapWarnings {
-			return append(warnings, fmt.Sprintf("%d boards in all are at least %d %% full: see `raftboard board list -o json`", len(full), nearlyFullPercent))
+			return append(warnings, fmt.Sprintf("%d boards in all are at least %d %% full: see `raftboard board list -o json`", len(full), board.NearlyFullPercent))
 		}
 		warnings = append(warnings, fmt.Sprintf("board %[1]s is %[2]d %% full: remove finished items with `raftboard purge PATTERN --state done -b %[1]s`, "+
 			"or raise the cap with `raftboard board settings max_board_bytes=N -b %[1]s`", b.Name, percent(b)))

@@ -110,14 +110,13 @@ func (a *app) loopOpenCommand() *cobra.Command {
 
 func (a *app) loopKeepaliveCommand() *cobra.Command {
 	var every time.Duration
-	var c *cobra.Command
-	c = leaf(verb{use: "keepalive [LOOP]", short: "Renew a loop and the leases it holds",
+	c := leaf(verb{use: "keepalive [LOOP]", short: "Renew a loop and the leases it holds",
 		examples: [2]string{`raftboard loop keepalive --every 10s`, `raftboard loop keepalive $LOOP`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
-			if c.Flags().Changed("every") && every <= 0 {
-				return exitcode.Usagef("--every 10s", "--every %v must be above zero", every)
+			if every < 0 {
+				return exitcode.Usagef("--every 10s", "--every %v must not be negative", every)
 			}
 			id, err := a.loopOf(args)
 			if err != nil {

@@ -35,7 +35,7 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.read.Encoding, "encoding", "", "the file's encoding, such as windows-1250 or shift_jis (default: detected)")
 	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "the line with the column names (default: detected)")
 	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
-	fs.BoolVar(&f.post.Afresh, "afresh", false, "do not resume an interrupted run: post its purged items again")
+	fs.BoolVar(&f.post.Afresh, "afresh", false, "do not resume an earlier run: post its purged items again")
 	fs.Var((*longDuration)(&f.post.WaitForRoom), "wait", "whenever the board is full, wait this long for room")
 }
 

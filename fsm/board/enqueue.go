@@ -17,16 +17,18 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
 		exists := itemExists(x, item.Key)
+		// Whoever deleted an item by hand and sends it again wants it back.
+		sentBefore := o.Backlog.GetOffset()+uint64(i) < reached && !x.Entry(item.Key).GetDeleted()
 		switch {
 		case r != nil:
-		case exists && o.SkipExisting, o.Backlog.GetOffset()+uint64(i) < reached:
+		case exists && o.SkipExisting, sentBefore:
 			tally.Existing++
 			if input := inputOf(x.Lease(item.Key), x.Key(item.Key)); input != nil && !bytes.Equal(input.Value, item.Value) {
 				if tally.Different++; tally.Different == 1 {
 					tally.FirstDifferent = uint64(i)
 				}
 			}
-			if o.Backlog.GetOffset()+uint64(i) >= reached {
+			if !sentBefore {
 				dependentArrived(x, item)
 			}
 			continue
@@ -110,32 +112,6 @@ func dependentArrived(x *state.Txn, item *boardpb.Item) {
 			x.PutLease(next)
 		}
 	}
-}
-
-// backlogID keeps one producer from making the board skip the items of another.
-func backlogID(x *state.Txn, b *boardpb.Backlog) string { return callerOf(x).principal + "!" + b.Id }
-
-// backlogProgress is how many items of an unfinished list the board has taken.
-func backlogProgress(x *state.Txn, b *boardpb.Backlog) uint64 {
-	if b == nil {
-		return 0
-	}
-	id := backlogID(x, b)
-	for _, known := range x.Backlogs() {
-		if known.Id == id {
-			return known.Offset
-		}
-	}
-	return 0
-}
-
-func saveBacklogProgress(x *state.Txn, b *boardpb.Backlog, reached uint64) {
-	id := backlogID(x, b)
-	list := slices.DeleteFunc(slices.Clone(x.Backlogs()), func(known *boardpb.Backlog) bool { return known.Id == id })
-	if reached < b.Total {
-		list = append(list, &boardpb.Backlog{Id: id, Offset: reached, Total: b.Total})
-	}
-	x.PutBacklogs(list[max(0, len(list)-state.MaxBacklogs):])
 }
 
 func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {

@@ -76,7 +76,7 @@ func endIfOver(x *state.Txn, l *boardpb.Lease) bool {
 // endDelay puts a failed item back into the queue, behind those that wait already.
 func endDelay(x *state.Txn, key string) {
 	l := x.Lease(key)
-	if l == nil || l.State != free || l.FreeTMs == 0 || !x.Passed(l.FreeTMs) {
+	if l == nil || l.State != free || l.FreeTMs == 0 || x.T() < state.DelayEnd(x.Cluster(), l) {
 		return
 	}
 	next := state.CloneLease(l)

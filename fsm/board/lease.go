@@ -73,9 +73,9 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
 			Got: uint64(l.Unmet), Missing: unmetNeeds(x, l, namedInText)}
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
-		if !x.Passed(l.FreeTMs) { // a waiting claim may be served before the delay's own deadline has its turn
+		if left := state.DelayEnd(x.Cluster(), l) - x.T(); left > 0 { // a waiting claim may be served before the delay's own deadline has its turn
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation,
-				RetryAfterMs: x.When(l.FreeTMs) - x.T(), Reason: l.Reason}
+				RetryAfterMs: left, Reason: l.Reason}
 		}
 	}
 	return nil

@@ -250,7 +250,7 @@ func FreeIn(b *state.Board, l *boardpb.Lease) int64 {
 	if l.State != free || l.FreeTMs == 0 {
 		return 0
 	}
-	return max(1, b.When(l.FreeTMs)-b.T())
+	return max(1, state.DelayEnd(b.Cluster(), l)-b.T())
 }
 
 // BlockedBy names the first few prerequisites that an item still waits for.

@@ -24,6 +24,9 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		walk, consider = x.EntryKeys, p.considerResult
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
+	if !o.DryRun {
+		forgetCompleteBacklogs(x)
+	}
 	scanned := 0
 	walk(start(pattern, o.After), func(key string) bool {
 		if !strings.HasPrefix(key, pattern.Prefix()) {

@@ -119,10 +119,12 @@ func spaces(b *state.Board) (out []SpaceNumbers) {
 	return out
 }
 
-// adviseRoom warns when a board has reached 80 % of its cap.
+// NearlyFullPercent is the share of its cap from which stats and status warn about a board.
+const NearlyFullPercent = 80
+
 func adviseRoom(head *boardpb.BoardHead) []string {
 	limit := cmp.Or(head.GetSettings().GetMaxBoardBytes(), state.DefaultBoardBytes)
-	if percent := 100 * head.GetLiveBytes() / limit; percent >= 80 {
+	if percent := 100 * head.GetLiveBytes() / limit; percent >= NearlyFullPercent {
 		return []string{fmt.Sprintf("the board is %d %% full: %s", percent, hintFull)}
 	}
 	return nil

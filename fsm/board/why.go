@@ -90,7 +90,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			Command: "raftboard unpark " + key})
 	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		rows = whyBlocked(b, l)
-	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED: // until the delay and the grace of an election are over
+	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		rows = append(rows, WhyRow{What: "delayed", Since: l.EndedWallMs, EndsIn: FreeIn(b, l), About: "may be claimed again then"})
 	default:
 		rows = append(rows, WhyRow{What: "free", Since: l.EndedWallMs, About: fmt.Sprintf("generation %d was the last", l.Generation),

@@ -5977,12 +5977,14 @@ func (x *Item) GetCites() []string {
 }
 
 // Backlog places an Enqueue in a longer list. Until the list is complete, the board remembers how far it
-// got. A second run then skips those items, even if they have been finished and purged since.
+// got. A second run then skips those items, even if they have been finished and purged since. Where done
+// items go by themselves, the board also remembers a complete list: for an hour, or until a Purge.
 type Backlog struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`          // the same for the same list, for example its hash; at most 64 bytes
-	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"` // how many items of the list come before these
-	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`   // the length of the list
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                // the same for the same list, for example its hash; at most 64 bytes
+	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`                       // how many items of the list come before these
+	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                         // the length of the list
+	UntilTMs      int64                  `protobuf:"varint,4,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // in the record of a complete list: when the board forgets it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6034,6 +6036,13 @@ func (x *Backlog) GetOffset() uint64 {
 func (x *Backlog) GetTotal() uint64 {
 	if x != nil {
 		return x.Total
+	}
+	return 0
+}
+
+func (x *Backlog) GetUntilTMs() int64 {
+	if x != nil {
+		return x.UntilTMs
 	}
 	return 0
 }
@@ -9998,7 +10007,7 @@ type Usage struct {
 	Heard           uint64                 `protobuf:"varint,5,opt,name=heard,proto3" json:"heard,omitempty"` // expired leases whose holder was heard from afterwards
 	FenceRejections uint64                 `protobuf:"varint,6,opt,name=fence_rejections,json=fenceRejections,proto3" json:"fence_rejections,omitempty"`
 	Work            []uint64               `protobuf:"varint,7,rep,packed,name=work,proto3" json:"work,omitempty"` // completions by time from claim to complete: counts of fixed buckets
-	Backlogs        []*Backlog             `protobuf:"bytes,8,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // unfinished lists, oldest first; offset is how far each one got
+	Backlogs        []*Backlog             `protobuf:"bytes,8,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // in the record without a pattern: lists, oldest first; offset is how far each one got
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -12851,11 +12860,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06source\x18\a \x01(\tR\x06source\x12\x18\n" +
 	"\asummary\x18\b \x01(\tR\asummary\x12\x14\n" +
 	"\x05cites\x18\t \x03(\tR\x05citesB\v\n" +
-	"\t_priority\"G\n" +
+	"\t_priority\"e\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x14\n" +
-	"\x05total\x18\x03 \x01(\x04R\x05total\"\xcd\x01\n" +
+	"\x05total\x18\x03 \x01(\x04R\x05total\x12\x1c\n" +
+	"\n" +
+	"until_t_ms\x18\x04 \x01(\x03R\buntilTMs\"\xcd\x01\n" +
 	"\x05Purge\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\"\n" +

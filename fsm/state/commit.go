@@ -187,6 +187,9 @@ func (s *State) rememberLease(b *board, l *boardpb.Lease) {
 	if d, ok := leaseDeadline(b, l); ok {
 		s.deadlines.Set(d)
 		b.due.Set(d)
+		if d.Kind == DeadlineDelay {
+			s.delays.Set(d)
+		}
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		b.holdings.Insert(holding(l))
@@ -197,6 +200,7 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 	if d, ok := leaseDeadline(b, l); ok {
 		s.deadlines.Delete(d)
 		b.due.Delete(d)
+		s.delays.Delete(d)
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		b.holdings.Delete(holding(l))

@@ -183,12 +183,3 @@ func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
 	}
 	return k.versions[i].Version
 }
-
-// DueItems calls each for the leases and delays of this board whose deadline has passed, the oldest first.
-// What this Txn staged does not show.
-func (x *Txn) DueItems(each func(Deadline) bool) {
-	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && each(d) })
-}
-
-// When is the board time at which a deadline has passed, if no other leadership begins.
-func (b *Board) When(e int64) int64 { return when(b.view.cluster, e) }

@@ -12,6 +12,9 @@ const overdue = -GraceCapMs
 // retains tells whether the namespace limits how many done items stay, or for how long.
 func (s *Space) retains() bool { return s.KeepDone > 0 || s.KeepDoneMs > 0 }
 
+// Retains tells whether any namespace removes done items by itself.
+func (s *Schema) Retains() bool { return len(s.retaining) > 0 }
+
 // expires tells whether the retention of the namespace applies to an item. It spares one whose
 // result another item is still going to need.
 func (s *Space) expires(l *boardpb.Lease) bool {

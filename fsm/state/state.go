@@ -18,7 +18,8 @@ type State struct {
 
 	applied, term uint64
 	deadlines     *btree.BTreeG[Deadline]
-	digests       []digestAt // of the last entries, oldest first; Views share the array
+	delays        *btree.BTreeG[Deadline] // those of the kind DeadlineDelay once more
+	digests       []digestAt              // of the last entries, oldest first; Views share the array
 	garbage       garbage
 	touched       map[string]*board              // since the last publication
 	shown         *btree.Map[string, *published] // what was last published of each board; Views hold copies
@@ -46,6 +47,7 @@ func New() *State {
 		cluster:   &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
 		boards:    map[string]*board{},
 		deadlines: newDeadlines(),
+		delays:    newDeadlines(),
 		touched:   map[string]*board{},
 		shown:     btree.NewMap[string, *published](8),
 	}
@@ -187,6 +189,7 @@ func (s *State) DropBoard(name string) {
 	})
 	for _, d := range due {
 		s.deadlines.Delete(d)
+		s.delays.Delete(d)
 	}
 	for id := range b.wanted.ids {
 		s.served = append(s.served, Served{name, id, nil})
@@ -260,11 +263,22 @@ func when(c *boardpb.ClusterRecord, e int64) int64 { return max(e, min(c.GraceUn
 // AnyDue tells whether a deadline has passed, of whatever board.
 func (s *State) AnyDue() bool {
 	d, any := s.deadlines.Min()
-	return any && s.Passed(d.T)
+	due := any && s.Passed(d.T)
+	s.delaysInGrace(func(Deadline) bool { due = true; return false })
+	return due
 }
 
 // Due lists up to limit deadlines that have come, in their order.
-func (s *State) Due(limit int) []Deadline { return s.dueOf(s.deadlines, limit) }
+func (s *State) Due(limit int) []Deadline {
+	due := s.dueOf(s.deadlines, limit)
+	s.delaysInGrace(func(d Deadline) bool {
+		if len(due) < limit {
+			due = append(due, d)
+		}
+		return len(due) < limit
+	})
+	return due
+}
 
 // DueLeases lists up to limit leases and delays of one board whose deadline has come.
 func (s *State) DueLeases(board string, limit int) []Deadline {

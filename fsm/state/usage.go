@@ -82,9 +82,8 @@ func (x *Txn) usageOf(s *Space) *boardpb.Usage {
 }
 
 // Use counts something in the namespace of a key, if it has one.
-func (x *Txn) Use(key string, count func(u *boardpb.Usage)) { x.use(x.b.space(key), count) }
-
-func (x *Txn) use(s *Space, count func(u *boardpb.Usage)) {
+func (x *Txn) Use(key string, count func(u *boardpb.Usage)) {
+	s := x.b.space(key)
 	if s == nil {
 		return
 	}
@@ -109,7 +108,7 @@ func Worked(u *boardpb.Usage, ms int64) {
 
 // forgetUsage drops what was counted of namespaces that a new table no longer has.
 func (x *Txn) forgetUsage(schema *Schema) {
-	kept := map[string]bool{}
+	kept := map[string]bool{backlogsRecord: x.AtLevel(Level2)}
 	for _, s := range schema.spaces {
 		kept[s.Pattern.String()] = true
 	}
@@ -121,25 +120,28 @@ func (x *Txn) forgetUsage(schema *Schema) {
 	})
 }
 
-// Backlogs are the unfinished lists of items, the one that was idle longest first. A list may span
-// namespaces, so they all stand in the usage of the first leased one. Callers must not change them.
+// backlogsRecord names the usage record that holds the board's lists of items. It is not that of a
+// namespace, because those are hashed again at every completion.
+const backlogsRecord = ""
+
+// Backlogs are the lists of items that the board remembers, the one that was idle longest first.
+// Callers must not change them.
 func (x *Txn) Backlogs() []*boardpb.Backlog {
-	if s := x.b.schema.firstLeased(); s != nil {
-		return x.usageOf(s).GetBacklogs()
-	}
-	return nil
+	u, _ := lookup(&x.usage, &x.b.usage, backlogsRecord)
+	return u.GetBacklogs()
+}
+
+// Backlogs are the same lists for a reader.
+func (b *Board) Backlogs() []*boardpb.Backlog {
+	u, _ := b.usage.get(backlogsRecord, b.at)
+	return u.GetBacklogs()
 }
 
 // PutBacklogs replaces them.
 func (x *Txn) PutBacklogs(list []*boardpb.Backlog) {
-	x.use(x.b.schema.firstLeased(), func(u *boardpb.Usage) { u.Backlogs = list })
-}
-
-func (s *Schema) firstLeased() *Space {
-	for _, space := range s.spaces {
-		if space.Mode == boardpb.Mode_MODE_LEASED {
-			return space
-		}
+	if len(list) > 0 {
+		x.usage.put(backlogsRecord, &boardpb.Usage{Backlogs: list}, false)
+	} else if len(x.Backlogs()) > 0 {
+		x.usage.put(backlogsRecord, nil, true)
 	}
-	return nil
 }

@@ -82,7 +82,7 @@ func (s *State) Publish(last *View) *View {
 	v.boards = s.shown.Copy()
 	if d, ok := s.deadlines.Min(); ok {
 		v.next, v.pending = d.T, true
-		v.overdue = s.Passed(d.T)
+		v.overdue = s.AnyDue()
 	}
 	return v
 }

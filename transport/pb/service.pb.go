@@ -3990,7 +3990,8 @@ type DescribeAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Head          *pb.BoardHead          `protobuf:"bytes,1,opt,name=head,proto3" json:"head,omitempty"`
 	Counts        []*pb.NamespaceCounts  `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`
-	Digest        []byte                 `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"` // of all the board holds; unset before its first write
+	Digest        []byte                 `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`     // of all the board holds; unset before its first write
+	Backlogs      []*pb.Backlog          `protobuf:"bytes,4,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // the lists of the caller that the board remembers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4042,6 +4043,13 @@ func (x *DescribeAnswer) GetCounts() []*pb.NamespaceCounts {
 func (x *DescribeAnswer) GetDigest() []byte {
 	if x != nil {
 		return x.Digest
+	}
+	return nil
+}
+
+func (x *DescribeAnswer) GetBacklogs() []*pb.Backlog {
+	if x != nil {
+		return x.Backlogs
 	}
 	return nil
 }
@@ -9629,11 +9637,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
 	"\n" +
 	"oldest_rev\x18\x03 \x01(\x04R\toldestRev\x12\x19\n" +
-	"\bhas_more\x18\x04 \x01(\bR\ahasMore\"\x98\x01\n" +
+	"\bhas_more\x18\x04 \x01(\bR\ahasMore\"\xd1\x01\n" +
 	"\x0eDescribeAnswer\x121\n" +
 	"\x04head\x18\x01 \x01(\v2\x1d.raftboard.board.v1.BoardHeadR\x04head\x12;\n" +
 	"\x06counts\x18\x02 \x03(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x16\n" +
-	"\x06digest\x18\x03 \x01(\fR\x06digest\"\xd6\x03\n" +
+	"\x06digest\x18\x03 \x01(\fR\x06digest\x127\n" +
+	"\bbacklogs\x18\x04 \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"\xd6\x03\n" +
 	"\vStatsAnswer\x128\n" +
 	"\bcounters\x18\x01 \x01(\v2\x1c.raftboard.board.v1.CountersR\bcounters\x12C\n" +
 	"\n" +
@@ -10256,20 +10265,21 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*pb.NamespaceCounts)(nil), // 153: raftboard.board.v1.NamespaceCounts
 	(*pb.Event)(nil),           // 154: raftboard.board.v1.Event
 	(*pb.BoardHead)(nil),       // 155: raftboard.board.v1.BoardHead
-	(*pb.Counters)(nil),        // 156: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 157: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 158: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 159: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 160: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 161: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 162: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 163: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 164: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 165: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 166: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 167: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 168: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 169: raftboard.board.v1.Actor
+	(*pb.Backlog)(nil),         // 156: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 157: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 158: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),           // 159: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 160: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 161: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 162: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 163: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 164: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 165: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 166: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 167: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 168: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 169: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 170: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	120, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -10371,139 +10381,140 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	154, // 96: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
 	155, // 97: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
 	153, // 98: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	156, // 99: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	153, // 100: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	154, // 101: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	157, // 102: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	45,  // 103: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	158, // 104: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 105: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	148, // 106: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	148, // 107: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	46,  // 108: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	49,  // 109: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	159, // 110: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	151, // 111: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	148, // 112: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	151, // 113: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	53,  // 114: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	62,  // 115: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	148, // 116: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	160, // 117: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	161, // 118: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	162, // 119: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	163, // 120: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	54,  // 121: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	164, // 122: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	62,  // 123: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	61,  // 124: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	165, // 125: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	166, // 126: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	149, // 127: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 128: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 129: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	65,  // 130: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	64,  // 131: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 132: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	31,  // 133: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	67,  // 134: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	66,  // 135: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 136: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	134, // 137: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	72,  // 138: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	148, // 139: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	73,  // 140: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	74,  // 141: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	76,  // 142: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	121, // 143: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	68,  // 144: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	69,  // 145: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	75,  // 146: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	154, // 147: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	148, // 148: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	79,  // 149: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	80,  // 150: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	81,  // 151: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	167, // 152: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	159, // 153: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	84,  // 154: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 155: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	49,  // 156: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	84,  // 157: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 158: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	2,   // 159: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	168, // 160: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	169, // 161: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	168, // 162: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	103, // 163: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	168, // 164: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 165: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	168, // 166: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	103, // 167: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	168, // 168: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	168, // 169: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	103, // 170: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	168, // 171: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	120, // 172: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	110, // 173: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	121, // 174: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 175: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	111, // 176: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	121, // 177: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	84,  // 178: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	64,  // 179: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 180: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 181: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	68,  // 182: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	70,  // 183: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	77,  // 184: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	82,  // 185: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	85,  // 186: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	87,  // 187: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	89,  // 188: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	91,  // 189: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	93,  // 190: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	95,  // 191: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	97,  // 192: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	99,  // 193: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	101, // 194: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	104, // 195: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	106, // 196: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	108, // 197: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	110, // 198: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	112, // 199: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	114, // 200: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	118, // 201: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	116, // 202: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	66,  // 203: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 204: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	31,  // 205: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	69,  // 206: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	71,  // 207: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	78,  // 208: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	83,  // 209: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	86,  // 210: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	88,  // 211: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	90,  // 212: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	92,  // 213: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	94,  // 214: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	96,  // 215: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	98,  // 216: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	100, // 217: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	102, // 218: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	105, // 219: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	107, // 220: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	109, // 221: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	111, // 222: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	113, // 223: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	115, // 224: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	119, // 225: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	117, // 226: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	203, // [203:227] is the sub-list for method output_type
-	179, // [179:203] is the sub-list for method input_type
-	179, // [179:179] is the sub-list for extension type_name
-	179, // [179:179] is the sub-list for extension extendee
-	0,   // [0:179] is the sub-list for field type_name
+	156, // 99: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	157, // 100: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	153, // 101: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	154, // 102: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	158, // 103: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	45,  // 104: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	159, // 105: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 106: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	148, // 107: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	148, // 108: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	46,  // 109: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	49,  // 110: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	160, // 111: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	151, // 112: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	148, // 113: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	151, // 114: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	53,  // 115: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	62,  // 116: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	148, // 117: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	161, // 118: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	162, // 119: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	163, // 120: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	164, // 121: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	54,  // 122: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	165, // 123: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	62,  // 124: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	61,  // 125: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	166, // 126: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	167, // 127: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	149, // 128: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 129: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 130: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	65,  // 131: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	64,  // 132: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 133: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	31,  // 134: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	67,  // 135: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	66,  // 136: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 137: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	134, // 138: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	72,  // 139: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	148, // 140: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	73,  // 141: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	74,  // 142: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	76,  // 143: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	121, // 144: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	68,  // 145: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	69,  // 146: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	75,  // 147: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	154, // 148: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	148, // 149: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	79,  // 150: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	80,  // 151: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	81,  // 152: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	168, // 153: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	160, // 154: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	84,  // 155: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 156: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	49,  // 157: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	84,  // 158: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 159: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	2,   // 160: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	169, // 161: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	170, // 162: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	169, // 163: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	103, // 164: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	169, // 165: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 166: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	169, // 167: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	103, // 168: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	169, // 169: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	169, // 170: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	103, // 171: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	169, // 172: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	120, // 173: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	110, // 174: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	121, // 175: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 176: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	111, // 177: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	121, // 178: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	84,  // 179: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	64,  // 180: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 181: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 182: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	68,  // 183: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	70,  // 184: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	77,  // 185: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	82,  // 186: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	85,  // 187: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	87,  // 188: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	89,  // 189: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	91,  // 190: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	93,  // 191: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	95,  // 192: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	97,  // 193: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	99,  // 194: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	101, // 195: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	104, // 196: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	106, // 197: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	108, // 198: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	110, // 199: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	112, // 200: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	114, // 201: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	118, // 202: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	116, // 203: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	66,  // 204: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 205: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	31,  // 206: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	69,  // 207: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	71,  // 208: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	78,  // 209: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	83,  // 210: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	86,  // 211: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	88,  // 212: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	90,  // 213: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	92,  // 214: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	94,  // 215: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	96,  // 216: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	98,  // 217: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	100, // 218: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	102, // 219: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	105, // 220: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	107, // 221: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	109, // 222: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	111, // 223: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	113, // 224: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	115, // 225: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	119, // 226: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	117, // 227: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	204, // [204:228] is the sub-list for method output_type
+	180, // [180:204] is the sub-list for method input_type
+	180, // [180:180] is the sub-list for extension type_name
+	180, // [180:180] is the sub-list for extension extendee
+	0,   // [0:180] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

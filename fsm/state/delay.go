@@ -1,0 +1,34 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+// The grace after an election protects holders who could not renew. From feature level 2 on it does not
+// hold up the delays of items, which nobody renews. Such a delay may then end before deadlines that
+// stand in front of it, so delays are also in an order of their own.
+
+// DelayEnd is the board time at which the delay of an item is over.
+func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {
+	if c.Level >= Level2 {
+		return l.FreeTMs
+	}
+	return when(c, l.FreeTMs)
+}
+
+// delaysInGrace calls each for the delays that are over although Passed does not say so.
+func (s *State) delaysInGrace(each func(Deadline) bool) {
+	if s.T() < s.cluster.GraceUntilMs && s.AtLevel(Level2) {
+		s.delays.Ascend(Deadline{T: s.T() - GraceCapMs + 1}, func(d Deadline) bool { return d.T <= s.T() && each(d) })
+	}
+}
+
+// DueItems calls each for the leases and delays of this board that are over, the oldest first.
+// What this Txn staged does not show.
+func (x *Txn) DueItems(each func(Deadline) bool) {
+	more := true
+	visit := func(d Deadline) bool {
+		more = more && (d.Board != x.b.name || each(d))
+		return more
+	}
+	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && visit(d) })
+	x.s.delaysInGrace(visit)
+}
