@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -170,11 +171,14 @@ func (s *stage) learn(recorded, here *boardpb.Result) {
 	}
 }
 
+// timeAgo is a difference of stamps in the words of an answer.
+var timeAgo = regexp.MustCompile(`[0-9][0-9.m]* ?m?s ago`)
+
 // text is a message without stamps and with names in place of random ids.
 func (s *stage) text(m proto.Message) string {
 	m = proto.Clone(m)
 	unstamp(m.ProtoReflect())
-	text := fmt.Sprint(m)
+	text := timeAgo.ReplaceAllString(fmt.Sprint(m), "some time ago")
 	for id, name := range s.names {
 		text = strings.ReplaceAll(text, id, name)
 	}

@@ -158,6 +158,14 @@ func TestAClaimNamesAsManyResultsAsAnItemMayNeed(t *testing.T) {
 	if got := r.must("claim_next claims/*"); len(got.Needs) != state.MaxNeeds || got.Needs[0].ResultRef != "results/w1/claims/part-1@1" {
 		t.Errorf("%s came with %d needs", got.Key, len(got.Needs))
 	}
+	several := make([]string, state.MaxTxn)
+	for i := range several {
+		several[i] = r.must("enqueue claims/sum-%d 1 needs=%s", i, strings.Join(keys[1:], ",")).Key
+	}
+	got := r.must("claim %s", strings.Join(several, ","))
+	if last := got.Results[state.MaxTxn-1]; len(got.Results[0].Needs) != state.MaxNeeds || len(last.Needs) > 0 || !last.ValueGone {
+		t.Error("a claim of many such items must leave out what does not fit, and say so")
+	}
 }
 
 func TestAPurgeInStepsGivesAllTheRoomBack(t *testing.T) {
@@ -268,6 +276,28 @@ func TestABoardRemembersUnfinishedListsLongerThanCompleteOnes(t *testing.T) {
 	r.now += state.BacklogKeptMs
 	post("complete1", 1, 1)
 	r.must("purge claims/* done")
+	r.now += state.BacklogKeptMs / 2
+	post("complete1", 1, 0)
+	r.now += state.BacklogKeptMs / 2
 	post("complete1", 1, 1)
 	post("unfinished", 2, 0)
+}
+
+func TestWhatAnUnfinishedListWillNeedStaysUntilTheListIsAbandoned(t *testing.T) {
+	r := newQueueRig(t)
+	r.must("board.set default claims/* leased keep_for:1s ; results/*/** owned")
+	r.must("set claims/old 1")
+	r.must("enqueue skip backlog=file total=3 claims/old 1 expected=1 ; claims/new 1 expected=1")
+	r.finishNext("claims/*")
+	r.finishNext("claims/*")
+	r.now += state.BacklogIdleMs / 2
+	for _, pattern := range []string{"claims/*", "results/**"} {
+		if got := r.must("purge %s done", pattern).Tally; got.Needed != 2 {
+			t.Errorf("purge %s: %v, want both kept", pattern, got)
+		}
+	}
+	r.now += state.BacklogIdleMs / 2
+	if got := r.must("purge claims/* done").Tally; got.Purged != 2 {
+		t.Errorf("after a day: %v, want both purged", got)
+	}
 }

@@ -105,7 +105,7 @@ func lines() map[string]string {
 		"phase settle": "phase settle c-1 --keep", "phase audit": "phase audit", "execution begin": "execution begin run-1", "execution list": "execution list", "phase export": "phase export",
 		"transcript post": "transcript post hello", "transcript show": "transcript show", "transcript threads": "transcript threads",
 		"transcript delta": "transcript delta", "transcript accept": "transcript accept General@1#0", "transcript state": "transcript state",
-		"transcript digest": "transcript digest", "transcript resolve": "transcript resolve 1",
+		"transcript digest": "transcript digest", "transcript resolve": "transcript resolve 1", "transcript archive": "transcript archive --dry-run",
 		"transcript standings": "transcript standings", "transcript directory": "transcript directory", "transcript bids": "transcript bids",
 		"files view": "files view", "files create": "files create /shared_memory/a x", "files str-replace": "files str-replace /shared_memory/a x y",
 		"files insert": "files insert /shared_memory/a 0 x", "files append": "files append /shared_memory/a x",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path"
 	"strings"
 
@@ -158,7 +159,7 @@ func fieldHint(r *boardpb.Result) string {
 	case "if_version":
 		return "--if-version N names the version you read; raftboard get KEY -o json shows it"
 	case "duration_ms":
-		return fmt.Sprintf("a lease lasts at most %dh: --ttl, and --extend of heartbeat", state.MaxLeaseMs/3_600_000)
+		return fmt.Sprintf("a lease lasts at most %dh, and at least 1ms: --ttl, and --extend of heartbeat", state.MaxLeaseMs/3_600_000)
 	case "ttl_ms":
 		return fmt.Sprintf("a loop may be silent for at most %dh: --ttl", state.MaxLoopTTLMs/3_600_000)
 	case "retry_after_ms":
@@ -217,4 +218,18 @@ func phaseHint(r *boardpb.Result, id string) string {
 		return fmt.Sprintf("raftboard phase lock %s takes its lock again, if it is free", id)
 	}
 	return ""
+}
+
+// onThisBoard adds the board to the commands in a text that make room. Typed without it, they would
+// remove the data of another board.
+func (a *app) onThisBoard(text string) string {
+	if a.g.board == state.DefaultBoard && os.Getenv("RAFTBOARD_BOARD") == "" || state.CheckBoardName(a.g.board) != "" {
+		return text
+	}
+	for _, command := range []string{"raftboard purge", "with raftboard board settings", "raftboard transcript digest", "raftboard transcript archive"} {
+		if !strings.Contains(text, command+" -b ") {
+			text = strings.ReplaceAll(text, command, command+" -b "+a.g.board)
+		}
+	}
+	return text
 }

@@ -101,7 +101,7 @@ func (a *app) report(ctx context.Context, err error) error {
 	w := render.Document(a.stderr, a.stderrTerminal)
 	fmt.Fprintln(w, plain(line))
 	if hint != "" && !a.g.quiet {
-		fmt.Fprintln(w, "hint: "+hint)
+		fmt.Fprintln(w, "hint: "+a.onThisBoard(hint))
 	}
 	if last := lastLine(err); last != "" {
 		fmt.Fprintln(w, last)

@@ -257,6 +257,7 @@ func (a *app) printRefusal(err error) {
 	if !errors.As(err, &e) || !a.out.Machine() || a.out.Form == render.FormName {
 		return
 	}
+	e.Result.Hint = a.onThisBoard(e.Result.GetHint())
 	o := resultObject(e.Result)
 	if perr := a.out.Print(render.View{Object: o}); perr != nil {
 		a.warn("%v", perr)

@@ -146,8 +146,14 @@ func (a *app) postBacklog(ctx context.Context, items []*boardpb.Item, opts clien
 	if err != nil {
 		return client.Posted{}, err
 	}
-	if opts.WaitForRoom == 0 {
-		opts.Check = func(unsent []*boardpb.Item) error { return check.room(ctx, unsent) }
+	opts.Check = func(unsent []*boardpb.Item) error {
+		if sent := len(items) - len(unsent); sent > 0 {
+			a.warn("an earlier run posted %s of this list; --afresh posts those again that were purged since", countOf(sent, "row"))
+		}
+		if opts.WaitForRoom > 0 {
+			return nil
+		}
+		return check.room(ctx, unsent)
 	}
 	progress, began := a.newProgressLine(), time.Now()
 	defer progress.clear()

@@ -30,6 +30,9 @@ func (a *app) statsCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
+			for i, advice := range s.GetAdvice() {
+				s.Advice[i] = a.onThisBoard(advice)
+			}
 			o := statsObject(a.g.board, read.Rev, s)
 			return a.out.Print(render.View{Object: o, Names: []string{a.g.board}, Table: statsTable(s, read.Rev)})
 		}})

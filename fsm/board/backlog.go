@@ -36,7 +36,9 @@ func backlogProgress(x *state.Txn, b *boardpb.Backlog) uint64 {
 // before it hears the last answer, and the keys would then not show a second run what was posted.
 func saveBacklogProgress(x *state.Txn, b *boardpb.Backlog, reached uint64) {
 	record := &boardpb.Backlog{Id: backlogID(x, b), Offset: reached, Total: b.Total}
-	if isComplete(record) && x.Schema().Retains() {
+	if !isComplete(record) {
+		record.UntilTMs = x.T() + state.BacklogIdleMs
+	} else if x.Schema().Retains() {
 		record.UntilTMs = x.T() + state.BacklogKeptMs
 	}
 	list := slices.DeleteFunc(append(slices.Clone(x.Backlogs()), record), func(known *boardpb.Backlog) bool {
@@ -49,11 +51,11 @@ func saveBacklogProgress(x *state.Txn, b *boardpb.Backlog, reached uint64) {
 	x.PutBacklogs(list)
 }
 
-// forgetCompleteBacklogs lets whoever purged the items of a list post that list again.
-func forgetCompleteBacklogs(x *state.Txn) {
-	if slices.ContainsFunc(x.Backlogs(), isComplete) {
-		x.PutBacklogs(slices.DeleteFunc(slices.Clone(x.Backlogs()), isComplete))
-	}
+// backlogUnderWay tells whether a producer may still come back to post the rest of its list.
+func backlogUnderWay(x *state.Txn) bool {
+	return slices.ContainsFunc(x.Backlogs(), func(b *boardpb.Backlog) bool {
+		return !isComplete(b) && x.T() < b.UntilTMs && b.UntilTMs <= x.T()+state.BacklogIdleMs
+	})
 }
 
 // BacklogsOf lists how far the lists of one producer have got.

@@ -29,6 +29,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 				}
 			}
 			if !sentBefore {
+				expectDependents(x, item)
 				dependentArrived(x, item)
 			}
 			continue
@@ -46,7 +47,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		tally.Posted++
 		out.Key, out.Version = r.Key, r.Version
 	}
-	if o.Backlog != nil && o.Backlog.Offset <= reached {
+	if o.Backlog != nil && o.Backlog.Offset <= reached && reached < o.Backlog.Total {
 		saveBacklogProgress(x, o.Backlog, max(reached, o.Backlog.Offset+uint64(len(o.Items))))
 	}
 	return out
@@ -96,11 +97,20 @@ func postItem(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	l := state.CloneLease(x.Lease(item.Key))
 	l.Priority, l.Needs, l.ExpectedDependents = item.Priority, item.Needs, item.ExpectedDependents
 	if item.DelayMs > 0 {
-		l.FreeTMs = x.T() + item.DelayMs
+		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
 	}
 	x.PutLease(l)
 	dependentArrived(x, item)
 	return r
+}
+
+// expectDependents keeps an item that was on the board before this list until the list's items need it.
+func expectDependents(x *state.Txn, item *boardpb.Item) {
+	if l := x.Lease(item.Key); l.Posted && l.ExpectedDependents < item.ExpectedDependents {
+		next := state.CloneLease(l)
+		next.ExpectedDependents = item.ExpectedDependents
+		x.PutLease(next)
+	}
 }
 
 // dependentArrived tells the prerequisites of an item that they need not wait for it to be posted.

@@ -66,6 +66,10 @@ func endIfOver(x *state.Txn, l *boardpb.Lease) bool {
 		}
 		l.PartialRefs = nil
 	}
+	if unconfirmed := l.LetGo && l.ExpiresTMs-l.AcquiredTMs < l.DurationMs; unconfirmed && x.AtLevel(state.Level2) {
+		l = state.CloneLease(l)
+		l.Attempts-- // nobody has tried the item
+	}
 	next := endLease(x, l, free, boardpb.EndedBy_ENDED_BY_EXPIRED, "")
 	x.Counters().Expiries++
 	x.Use(key, func(u *boardpb.Usage) { u.Expiries++ })

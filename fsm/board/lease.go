@@ -101,14 +101,17 @@ func take(x *state.Txn, space *state.Space, key string, o *boardpb.Claim) *board
 	return grant(x, space, key, l, o.DurationMs)
 }
 
-// spare leaves the value and the past of a grant out of an answer that would not hold them.
+// spare leaves the value, the needs and the past of a grant out of an answer that would not hold them.
 func spare(r *boardpb.Result, size int) int {
 	more := len(r.Value)
 	for _, p := range r.Previous {
 		more += proto.Size(p)
 	}
+	for _, need := range r.Needs {
+		more += proto.Size(need)
+	}
 	if size+more > state.MaxTxnValues {
-		r.Value, r.ValueGone, r.Previous = nil, len(r.Value) > 0, nil
+		r.Value, r.ValueGone, r.Previous, r.Needs = nil, len(r.Value) > 0, nil, nil
 		return size
 	}
 	return size + more

@@ -24,9 +24,6 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		walk, consider = x.EntryKeys, p.considerResult
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
-	if !o.DryRun {
-		forgetCompleteBacklogs(x)
-	}
 	scanned := 0
 	walk(start(pattern, o.After), func(key string) bool {
 		if !strings.HasPrefix(key, pattern.Prefix()) {
@@ -68,10 +65,14 @@ func (p purger) oldEnough(wallMs int64, o *boardpb.Purge) bool {
 	return max(0, p.x.Wall()-wallMs) >= o.OlderThanMs
 }
 
+func (p purger) isNeeded(l *boardpb.Lease) bool {
+	return l.Dependents > 0 || l.ExpectedDependents > 0 && backlogUnderWay(p.x)
+}
+
 func (p purger) considerItem(key string, o *boardpb.Purge) {
 	switch l := p.x.Lease(key); {
 	case l.State != o.State || !p.oldEnough(l.EndedWallMs, o):
-	case l.Dependents > 0:
+	case p.isNeeded(l):
 		p.tally.Needed++
 	default:
 		p.removeItem(l, o.KeepResults)
@@ -88,7 +89,7 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 	for _, e := range p.x.Key(key).SinceDelete() {
 		itemState := done
 		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Entry(l.Key).GetDeleted()) {
-			itemState, needed = l.State, needed || l.Dependents > 0
+			itemState, needed = l.State, needed || p.isNeeded(l)
 		}
 		if itemState != o.State {
 			return
@@ -124,6 +125,11 @@ func (p purger) remove(key string) {
 	ev.PriorVersion = p.x.Entry(key).GetVersion()
 	ev.Version = p.x.Remove(key)
 	p.x.Emit(ev)
+}
+
+// mayBePurged tells whether a key without a record may have had one.
+func mayBePurged(b *state.Board) bool {
+	return b.AtLevel(state.Level2) && b.Head().GetForgottenRev() > 0
 }
 
 // ReasonPurged marks the delete event of a key that left no tombstone.

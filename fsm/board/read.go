@@ -63,7 +63,7 @@ func Marks(b *state.Board, entries ...*boardpb.Entry) (marks []*boardpb.Mark) {
 func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *boardpb.Result {
 	r := &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key,
 		Message: fmt.Sprintf("%s was never written", key), Hint: "raftboard list shows what is there"}
-	if b.AtLevel(state.Level2) && b.Head().GetForgottenRev() > 0 {
+	if mayBePurged(b) {
 		r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted long ago", key)
 	}
 	if b.Past() {

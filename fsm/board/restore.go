@@ -99,13 +99,26 @@ func endAll(x *state.Txn) {
 	}
 	for _, key := range waiting {
 		next := state.CloneLease(x.Lease(key))
-		next.FreeTMs, next.Rev = 0, x.Rev()
+		next.FreeTMs, next.Rev = restoredDelay(x, next), x.Rev()
 		x.PutLease(next)
 	}
 	for _, id := range loops {
 		x.PutLoop(endedLoop(x, x.Loop(id), "restored"))
 	}
 	CountIdle(x)
+}
+
+// restoredDelay is when the delay that an item was posted with ends in this cluster's board time, or 0.
+// Only wall time connects the two clusters. The pause after a failed attempt is over.
+func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
+	posted := inputOf(l, x.Key(l.Key))
+	if l.DelayMs == 0 || l.Attempts > 0 || posted == nil {
+		return 0
+	}
+	if left := l.DelayMs - max(0, x.Wall()-posted.WallMs); left > 0 {
+		return x.T() + left
+	}
+	return 0
 }
 
 func checkPart(o *boardpb.RestorePart) *boardpb.Result {

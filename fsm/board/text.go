@@ -86,6 +86,9 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 		if c.Blocked > 0 {
 			message += fmt.Sprintf(", %d blocked", c.Blocked)
 		}
+		if c.Parked > 0 && c.Held+c.Delayed == 0 {
+			return message, "parked items do not come back by themselves; raftboard claims --parked says why they are parked"
+		}
 		return message, "try again later; items that expire, fail or are released come back"
 	}
 	return "", ""
@@ -312,6 +315,9 @@ func span(ms int64) string {
 		return fmt.Sprintf("%d ms", max(ms, 0))
 	case ms < 60_000:
 		return fmt.Sprintf("%.1f s", float64(ms)/1000)
+	}
+	if ms > 86_400_000 {
+		return fmt.Sprintf("%dd%02dh", ms/86_400_000, ms%86_400_000/3_600_000)
 	}
 	return fmt.Sprintf("%dm%02ds", ms/60_000, ms%60_000/1000)
 }

@@ -29,12 +29,8 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 			return r
 		}
 		// Up to 64 claims with their values would not fit into one answer.
-		if size := len(r.Value); values+size > state.MaxTxnValues {
-			r.Value, r.ValueGone = nil, true
-		} else {
-			values += size
-		}
 		r.Previous = nil
+		values = spare(r, values)
 		out.Results = append(out.Results, r)
 	}
 	return out

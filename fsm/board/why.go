@@ -34,6 +34,9 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 	}
 	k := b.Key(key)
 	rows = append(rows, whyEntry(space, key, k))
+	if k == nil && mayBePurged(b) {
+		rows[0].About += ", or purged"
+	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {
 		rows = append(rows, whyLease(b, key, shown(b, b.Lease(key)))...)
 		rows = append(rows, whyWaits(b, key)...)
@@ -72,6 +75,8 @@ func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
 // whyLease says who works on an item, or why nobody may.
 func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	switch status := state.Status(l); {
+	case l == nil && mayBePurged(b):
+		return []WhyRow{{What: "free", About: "nobody holds it", Command: "raftboard claim " + key}}
 	case l == nil:
 		return []WhyRow{{What: "free", About: "never claimed", Command: "raftboard claim " + key}}
 	case status == boardpb.ItemStatus_ITEM_STATUS_HELD:
@@ -101,6 +106,9 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	if l.Dependents > 0 {
 		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d", l.Dependents)})
+	}
+	if l.ExpectedDependents > 0 {
+		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("rows of a backlog that need it and are not posted yet: %d", l.ExpectedDependents)})
 	}
 	if len(l.Previous) > 0 {
 		p := l.Previous[0]

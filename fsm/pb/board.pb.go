@@ -5978,13 +5978,13 @@ func (x *Item) GetCites() []string {
 
 // Backlog places an Enqueue in a longer list. Until the list is complete, the board remembers how far it
 // got. A second run then skips those items, even if they have been finished and purged since. Where done
-// items go by themselves, the board also remembers a complete list: for an hour, or until a Purge.
+// items go by themselves, the board also remembers a complete list, for an hour.
 type Backlog struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                // the same for the same list, for example its hash; at most 64 bytes
 	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`                       // how many items of the list come before these
 	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                         // the length of the list
-	UntilTMs      int64                  `protobuf:"varint,4,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // in the record of a complete list: when the board forgets it
+	UntilTMs      int64                  `protobuf:"varint,4,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // in the record: when the board forgets a complete list, or takes an unfinished one as abandoned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8402,6 +8402,7 @@ type Lease struct {
 	Dependents         uint32   `protobuf:"varint,32,opt,name=dependents,proto3" json:"dependents,omitempty"`                                           // unfinished items that need this one
 	ExpectedDependents uint32   `protobuf:"varint,33,opt,name=expected_dependents,json=expectedDependents,proto3" json:"expected_dependents,omitempty"` // items that will need it and are not posted yet
 	PartialOmitted     uint32   `protobuf:"varint,34,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"`             // older keys that partial_refs leaves out
+	DelayMs            int64    `protobuf:"varint,35,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`                                  // the delay that it was posted with, for a restore
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -8670,6 +8671,13 @@ func (x *Lease) GetExpectedDependents() uint32 {
 func (x *Lease) GetPartialOmitted() uint32 {
 	if x != nil {
 		return x.PartialOmitted
+	}
+	return 0
+}
+
+func (x *Lease) GetDelayMs() int64 {
+	if x != nil {
+		return x.DelayMs
 	}
 	return 0
 }
@@ -10255,7 +10263,7 @@ type Result struct {
 	Overlap        []string               `protobuf:"bytes,82,rep,name=overlap,proto3" json:"overlap,omitempty"`                                   // those that the patch changes too; at most 64
 	Missing        []string               `protobuf:"bytes,83,rep,name=missing,proto3" json:"missing,omitempty"`                                   // dependencies, or expected keys, that are not there yet; at most 64
 	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                       // enqueue, purge, archive_messages
-	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                       // claim: the items that this one needed, with their results
+	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                       // claim: the items that this one needed, with their results; left out with the value if too large
 	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
 	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`              // a refused generation: how and when it ended
 	Status         ItemStatus             `protobuf:"varint,94,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"` // and what became of the item
@@ -13109,7 +13117,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
 	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
-	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xdf\b\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xfa\b\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -13154,7 +13162,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"dependents\x18  \x01(\rR\n" +
 	"dependents\x12/\n" +
 	"\x13expected_dependents\x18! \x01(\rR\x12expectedDependents\x12'\n" +
-	"\x0fpartial_omitted\x18\" \x01(\rR\x0epartialOmittedB\v\n" +
+	"\x0fpartial_omitted\x18\" \x01(\rR\x0epartialOmitted\x12\x19\n" +
+	"\bdelay_ms\x18# \x01(\x03R\adelayMsB\v\n" +
 	"\t_priority\"\xce\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +

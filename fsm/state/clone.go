@@ -39,7 +39,7 @@ func CloneLease(l *boardpb.Lease) *boardpb.Lease {
 		PartialRefs: l.PartialRefs, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs, Rev: l.Rev,
 		First: l.First, Execution: l.Execution,
 		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
-		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted,
+		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted, DelayMs: l.DelayMs,
 	}
 }
 

@@ -156,6 +156,7 @@ func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
 	e.added(32, uint64(v.Dependents))
 	e.added(33, uint64(v.ExpectedDependents))
 	e.added(34, uint64(v.PartialOmitted))
+	e.added(35, uint64(v.DelayMs))
 	for i, p := range v.Previous {
 		if p.PartialOmitted > 0 {
 			e.added(20, uint64(i+1))

@@ -56,15 +56,16 @@ const (
 	DefaultPriority = 5
 	LastPriority    = 9
 	MaxDelayMs      = 366 * 86_400_000
-	MaxEnqueue      = 256       // items of one Enqueue
-	MaxEnqueueNeeds = 4096      // needs of those items together
-	MaxNeeds        = 1024      // of one item
-	MaxDependents   = 100_000   // unfinished items that need one item: its completion unblocks them in one commit
-	MaxBacklogs     = 64        // lists whose progress a board remembers
-	BacklogKeptMs   = 3_600_000 // how long it remembers a complete one
-	PurgeScan       = 4096      // keys that one step of a purge looks at
-	PurgePerStep    = 256       // keys that it removes, plus the results of its last item
-	ExpiredPerStep  = 64        // done items that keep_done removes in one commit
+	MaxEnqueue      = 256        // items of one Enqueue
+	MaxEnqueueNeeds = 4096       // needs of those items together
+	MaxNeeds        = 1024       // of one item
+	MaxDependents   = 100_000    // unfinished items that need one item: its completion unblocks them in one commit
+	MaxBacklogs     = 64         // lists whose progress a board remembers
+	BacklogKeptMs   = 3_600_000  // how long it remembers a complete one
+	BacklogIdleMs   = 86_400_000 // how long a purge spares what an unfinished one is going to need
+	PurgeScan       = 4096       // keys that one step of a purge looks at
+	PurgePerStep    = 256        // keys that it removes, plus the results of its last item
+	ExpiredPerStep  = 64         // done items that keep_done removes in one commit
 
 	IdemPerPrincipal = 10_000
 	IdemPerBoard     = 100_000

@@ -143,7 +143,7 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	switch {
 	case !l.Posted:
-		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents = 0, 0, nil, nil, 0
+		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 	case !old.GetPosted() && x.AtLevel(Level2):
 		l.PostedVersion, l.PostedPos = x.Entry(l.Key).GetVersion(), x.takeQueuePos()
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {

@@ -128,7 +128,7 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 
 func soundOrder(l *boardpb.Lease) bool {
 	distinct := slices.Compact(slices.Sorted(slices.Values(l.Needs)))
-	return Priority(l) <= LastPriority && len(l.Needs) <= MaxNeeds && len(distinct) == len(l.Needs) && (l.Posted || len(l.Needs) == 0) &&
+	return within(l.DelayMs) && Priority(l) <= LastPriority && len(l.Needs) <= MaxNeeds && len(distinct) == len(l.Needs) && (l.Posted || len(l.Needs) == 0) &&
 		!slices.ContainsFunc(l.Needs, func(key string) bool { return CheckKey(key) != "" })
 }
 

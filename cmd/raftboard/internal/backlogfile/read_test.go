@@ -49,6 +49,7 @@ func TestATableGivesTheSameValuesHoweverItWasSaved(t *testing.T) {
 		"semicolons":         "id;name;n\n007;Zoë;1\nb;x, y;2",
 		"quoted semicolons":  "\"id\";\"name\";\"n\"\n\"007\";Zoë;1\nb;x, y;2",
 		"tabs":               "id\tname\tn\n007\tZoë\t1\nb\tx, y\t2\n",
+		"Markdown":           "| id | name | n |\n|---|:--|--:|\n| 007 | Zoë | 1 |\n| b | x, y | 2 |\n",
 		"sep line":           "sep=:\nid:name:n\n007:Zoë:1\nb:x, y:2\n",
 		"title":              "Backlog\n" + plain,
 		"padded title":       "Backlog,,\nExported,today,\n,,\n" + plain,

@@ -46,6 +46,8 @@ func (r *reader) readTable(text string, format Format) error {
 		switch filled := width(cells); {
 		case filled == 0:
 			continue
+		case s.delimiter == '|' && line == l.header.line+1 && strings.Trim(strings.Join(cells, ""), "-: ") == "":
+			continue // the rule below the header of a Markdown table
 		case filled > len(header):
 			return errorAt(line, fmt.Sprintf("put quotes around a cell that contains %q, or name the real header with --header-line", s.delimiter),
 				"the row has %d cells, but the header in line %d has %d", filled, l.header.line, len(header))
