@@ -24,6 +24,12 @@
 // reached or not: its context is cancelled. What it writes after that is refused at the
 // board, which compares generations and no clocks.
 //
+// For a work queue, Board.PostAll posts a backlog, Board.Work runs a function for each item,
+// Board.Results reads the results, and Board.Purge removes finished items.
+//
+// Writes outside a loop take their idempotency keys from lanes, and from feature level 2 on a board
+// keeps one answer for each lane. Call Client.Close, which frees the lanes on a crowded board.
+//
 // A Watch is a cursor that finds its way: it goes on at another node behind the last
 // revision it delivered, and ends only if what it needs is compacted away or the board is
 // another one. A thousand of them cost a node little more than one: those that keep up share a stream.

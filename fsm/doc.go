@@ -21,6 +21,9 @@
 // The digest of the state is kept after every entry. Nodes compare them, because two
 // nodes with one log and different states would be worse than a node that stops.
 //
+// An old log must replay as it ran, so a new rule applies only from the entry that raises the
+// cluster's feature level. level.go says which level a command needs.
+//
 // The files: fsm.go fits step to raft, decode.go reads its entries, step.go is the order of checks and the language
 // of a board, cluster.go the language of the cluster, snapshot.go the snapshot's form,
 // feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in

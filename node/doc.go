@@ -8,7 +8,7 @@
 //	proposer   one goroutine turns waiting commands into log entries: it forms a batch, stamps
 //	           it, hands it to raft and goes on while a few batches wait for their majority
 //	leadLoop   samples board time, opens leaderships (Lead), proposes ticks, notices changes
-//	housekeep  keeps membership, records and feature level in step, on the leader
+//	housekeep  keeps membership, records and feature level (level.go) in step, on the leader
 //	settleLoop compares digests when two nodes were seen to differ
 //	rounds     one loop asks for all reads that wait: a majority on the leader, the leader on a follower
 //

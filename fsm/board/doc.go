@@ -15,6 +15,10 @@
 //	permit.go, kept.go, recall.go             roles; identities, and answers that are given again
 //	entry.go, txn.go, cite.go                 set, append, delete; several at once; citations, invalidation
 //	lease.go, queue.go, fence.go, expire.go   claim to complete; claim_next; the one check; what time ends
+//	enqueue.go, backlog.go, needs.go          posting items; resuming a list; prerequisites
+//	partial.go, progress.go, purge.go         partial work; counts and results; removing finished items
+//	lane.go, endings.go                       lanes of idempotency keys; telling a loop of lost leases
+//	archive.go, uncounted.go                  answers about archiving, and about lines that did not count
 //	loop.go                                   open, keepalive, close
 //	note.go, receipt.go                       what refusals leave behind; who read what
 //	manage.go, fork.go, restore.go            boards as a whole

@@ -19,9 +19,13 @@
 //	room.go, usage.go                               the board's cap and compaction, how namespaces are used
 //	view.go, past.go, recent.go, order.go, same.go  reading: now, at a rev, by rev, by what items say
 //	key.go, ref.go, marks.go, readers.go            keys, refs, what cites what, who read what
+//	queue.go, patternqueue.go                       an item's status, and the order of ready items
+//	needs.go, delay.go, retention.go                prerequisites, delays, how long done items stay
+//	level.go, lane.go                               feature levels, lanes of idempotency keys
+//	archive.go, phaseroom.go                        freeing old messages and the history of phases
 //	eventlog.go                                     the feed
 //	phase.go, dispute.go, audit.go                  phases, their conflicts, their audit
-//	execution.go, fork.go                           executions, a copy of a board
+//	execution.go, executionscope.go, fork.go        executions, a copy of a board
 //	digest.go, canonical.go                         our own encoding
 //	load.go, export.go, restore.go, sound.go        snapshots, a board alone, bringing it back
 package state
