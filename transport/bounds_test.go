@@ -1,0 +1,67 @@
+package transport_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+func TestASessionAboveTheLimitIsRefusedUntilAnotherEnds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Limits.Sessions = 1 }})
+		w := as(t, c, "w1", 0)
+		first := openSession(t, w)
+		first.apply(1, set("results/w1/a", "1"))
+		if _, err := openSession(t, w).stream.Recv(); err == nil || !strings.Contains(err.Error(), "1 session streams") {
+			t.Errorf("the second session: %v", err)
+		}
+		if err := first.stream.CloseSend(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := first.stream.Recv(); err == nil {
+			t.Fatal("the first session did not end")
+		}
+		synctest.Wait()
+		if r := openSession(t, w).apply(1, set("results/w1/b", "1")); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+			t.Errorf("after the first session ended: %v", r)
+		}
+	})
+}
+
+func TestMetricsAddUpTheBoardsBeyondFifty(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		registry := prometheus.NewRegistry()
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Metrics = registry }})
+		s := openSession(t, as(t, c, "w1", 0))
+		for i := range 57 {
+			write := set("results/w1/a", "1")
+			write.Board = fmt.Sprint("b", i)
+			s.apply(1, &boardpb.Command{Op: &boardpb.Command_BoardCreate{BoardCreate: &boardpb.BoardCreate{Name: write.Board}}})
+			if r := s.apply(2, write); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+				t.Fatal(r)
+			}
+		}
+		families, err := registry.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys := map[string]float64{}
+		for _, family := range families {
+			if family.GetName() == "raftboard_keys" {
+				for _, m := range family.Metric {
+					keys[m.Label[0].GetValue()] = m.Gauge.GetValue()
+				}
+			}
+		}
+		if len(keys) != 51 || keys["_other"] != 7 {
+			t.Errorf("keys by board: %v", keys)
+		}
+	})
+}
