@@ -86,7 +86,7 @@ func TestWhyCountsFurtherWaitersAndPointsToAllReaders(t *testing.T) {
 			readers++
 		}
 	}
-	if readers != 3 || !slices.Contains(rows, board.WhyRow{What: "waits", About: "2 more"}) {
+	if readers != 3 || rows[len(rows)-1].About != "by others too" || !slices.Contains(rows, board.WhyRow{What: "waits", About: "2 more"}) {
 		t.Errorf("with five waiters and five readers: %v", rows)
 	}
 }

@@ -184,6 +184,7 @@ func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 	n := 0
 	for _, r := range slices.Backward(b.Readers(state.Ref{Kind: state.RefKey, Key: e.Key}.String()).GetReaders()) {
 		if n++; n > whyReaders {
+			rows = append(rows, WhyRow{What: "read", About: "by others too", Command: "raftboard who-read " + e.Key})
 			break
 		}
 		rows = append(rows, WhyRow{What: "read", Who: r.Principal, Since: r.WallMs, About: fmt.Sprintf("up to version %d", r.HighestVersion),

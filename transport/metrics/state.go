@@ -111,9 +111,9 @@ func (o out) raft(s node.Status, nameOf func(string) string) {
 
 // totals are the numbers of one board, or of several.
 type totals struct {
-	keys, bytes, loops                      uint64
-	free, held, delayed, parked, done       uint64
-	expired, rejected, crossReads, conflict uint64
+	keys, bytes, loops                         uint64
+	free, held, delayed, blocked, parked, done uint64
+	expired, rejected, crossReads, conflict    uint64
 }
 
 func totalsOf(b *fsmstate.Board) totals {
@@ -123,7 +123,7 @@ func totalsOf(b *fsmstate.Board) totals {
 		crossReads: c.GetCrossReads(), conflict: c.GetConflicts()}
 	for _, n := range b.Counts() {
 		t.free, t.held, t.delayed = t.free+n.GetReady(), t.held+n.GetHeld(), t.delayed+n.GetDelayed()
-		t.parked, t.done = t.parked+n.GetParked(), t.done+n.GetDone()
+		t.blocked, t.parked, t.done = t.blocked+n.GetBlocked(), t.parked+n.GetParked(), t.done+n.GetDone()
 	}
 	b.Loops(func(_ string, l *boardpb.Loop) bool {
 		if l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE {
@@ -137,7 +137,7 @@ func totalsOf(b *fsmstate.Board) totals {
 func (t *totals) add(b totals) {
 	t.keys, t.bytes, t.loops = t.keys+b.keys, t.bytes+b.bytes, t.loops+b.loops
 	t.free, t.held, t.delayed, t.parked, t.done = t.free+b.free, t.held+b.held, t.delayed+b.delayed, t.parked+b.parked, t.done+b.done
-	t.expired, t.rejected = t.expired+b.expired, t.rejected+b.rejected
+	t.blocked, t.expired, t.rejected = t.blocked+b.blocked, t.expired+b.expired, t.rejected+b.rejected
 	t.crossReads, t.conflict = t.crossReads+b.crossReads, t.conflict+b.conflict
 }
 
@@ -148,7 +148,7 @@ func (o out) board(name string, t totals) {
 	for _, c := range []struct {
 		state string
 		n     uint64
-	}{{"free", t.free}, {"held", t.held}, {"delayed", t.delayed}, {"parked", t.parked}, {"done", t.done}} {
+	}{{"free", t.free}, {"held", t.held}, {"delayed", t.delayed}, {"blocked", t.blocked}, {"parked", t.parked}, {"done", t.done}} {
 		o.gauge("raftboard_claims", "Work items by state.", float64(c.n), "board", name, "state", c.state)
 	}
 	o.counter("raftboard_claims_expired_total", "Leases that ran out.", t.expired, "board", name)
