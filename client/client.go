@@ -13,6 +13,10 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
+// featureLevel is the highest feature level whose records this client knows. Every call states it,
+// because nodes convert backups to level 1 for a caller that states none.
+const featureLevel = "2"
+
 // Config says where the nodes are and who the client is. Start from DefaultConfig.
 type Config struct {
 	// Endpoints are gRPC addresses of nodes, host:port, asked in this order. One is
@@ -138,7 +142,7 @@ func Dial(cfg Config) (*Client, error) {
 	}
 	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits)}
 	base, cancel := context.WithCancel(context.Background())
-	md := metadata.Pairs("x-raftboard-client", cfg.Name)
+	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", featureLevel)
 	if cfg.As != "" {
 		md.Set("raftboard-as", cfg.As)
 	}

@@ -93,14 +93,26 @@ func (f *frameWriter) put(b []byte) error {
 	return err
 }
 
-func writeView(w io.Writer, v *state.View) error {
+func writeView(w io.Writer, v *state.View) error { return writeSnapshot(w, v, v, v.Cluster()) }
+
+// Level1Snapshot prepares a snapshot that a binary of feature level 1 can restore. The error names data
+// that level 1 cannot hold.
+func Level1Snapshot(v *state.View) (write func(io.Writer) error, err error) {
+	backup, cluster, err := v.Level1()
+	if err != nil {
+		return nil, err
+	}
+	return func(w io.Writer) error { return writeSnapshot(w, v, backup, cluster) }, nil
+}
+
+func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boardpb.ClusterRecord) error {
 	f := &frameWriter{w: bufio.NewWriterSize(w, 256<<10), sum: sha256.New()}
-	digest := v.Digest()
-	header := &boardpb.SnapshotHeader{Format: Format, Applied: v.Applied(), Term: v.Term(), Digest: digest[:], Cluster: v.Cluster()}
+	digest := backup.Digest()
+	header := &boardpb.SnapshotHeader{Format: Format, Applied: v.Applied(), Term: v.Term(), Digest: digest[:], Cluster: cluster}
 	if err := f.frame(header); err != nil {
 		return err
 	}
-	if err := v.Export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {
+	if err := backup.Export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {
 		return err
 	}
 	if err := f.put([]byte{0}); err != nil {

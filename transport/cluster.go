@@ -271,6 +271,15 @@ func (f clusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStrea
 		return statusOf(resultOf(err), f.service.leader())
 	}
 	defer data.Close()
+	// This View is at least as new as the file, so a rise of the level cannot slip between them.
+	if view := n.View(); needsLevel1(ctx, view) {
+		converted, refused := level1Snapshot(view)
+		if refused != nil {
+			return statusOf(refused, f.service.leader())
+		}
+		defer func() { _ = converted.Close() }() // closing a pipe cannot fail
+		data, index, term = converted, view.Applied(), view.Term()
+	}
 	buffer := make([]byte, snapshotChunk)
 	for {
 		size, err := io.ReadFull(data, buffer)

@@ -54,7 +54,11 @@ func (s *service) serveExport(ctx context.Context, actor *boardpb.Actor, request
 	if b.Implicit() {
 		return refuse(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q holds nothing yet", b.Name()), "write to it first")
 	}
-	return s.export(b, send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
+	backup, refused := backupFor(ctx, view, b)
+	if refused != nil {
+		return refused
+	}
+	return s.export(b, backup, send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
 }
 
 func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.Result {
@@ -87,13 +91,13 @@ type exporter struct {
 // errCut ends the walk over the board; the reason is in the exporter.
 var errCut = errors.New("the export goes no further")
 
-func (s *service) export(b *state.Board, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
+func (s *service) export(b *state.Board, backup state.Backup, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
 	x := &exporter{s: s, send: send, holds: holds, over: time.Now().Add(exportPinned)}
-	digest := b.Digest()
+	digest := backup.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
 		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.self.Id}}})
 	if err == nil {
-		err = b.Export(x.add)
+		err = backup.Export(x.add)
 	}
 	if err == nil {
 		err = x.flush()

@@ -37,6 +37,7 @@ func (s *service) read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	}
 	view = s.awaitPhase(ctx, n, actor, request, view)
 	answer := s.readView(view, s.leader(), actor, request)
+	matchBackupDigest(ctx, view, actor, answer.GetDescribe())
 	if answer.Failure == nil && request.GetBoards() == nil && s.hooks.AfterRead != nil {
 		s.tellHook(ctx, &Exchange{Board: request.Board, Actor: actor, Loop: request.Loop, CallID: request.CallId,
 			Operation: operationOf(request), Message: answer})

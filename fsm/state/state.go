@@ -133,11 +133,12 @@ func (s *State) clusterSum() Sum {
 	return e.sum().plus(s.recordSum)
 }
 
-func (s *State) hashRecord() {
-	e := &s.enc
+func (s *State) hashRecord() { s.recordSum = s.enc.cluster(s.cluster) }
+
+func (e *encoder) cluster(c *boardpb.ClusterRecord) Sum {
 	e.start('R', "")
-	e.message(s.cluster, func(field string) bool { return field == "t_ms" || field == "wall_ms" })
-	s.recordSum = e.sum()
+	e.message(c, func(field string) bool { return field == "t_ms" || field == "wall_ms" })
+	return e.sum()
 }
 
 // BoardExists tells whether a board is there; "default" is from its first write on.

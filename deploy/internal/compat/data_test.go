@@ -4,12 +4,14 @@ package compat
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"raftboard/client"
 	"raftboard/fsm"
 )
 
@@ -104,21 +106,66 @@ func (c *cluster) wantNextItem(key string) {
 func TestReleasedSnapshotsAndBoardFilesRestoreWhole(t *testing.T) {
 	old := startCluster(t, 1, oldBinary)
 	old.fill(oldBinary, "saved")
-	old.run(oldBinary, "snapshot save all.snap")
-	old.run(oldBinary, "board snapshot default --to board.jsonl")
-	fresh := startCluster(t, 1, newBinary)
-	// A restore itself fails unless the records add up to the digest in the file.
-	for _, restore := range []string{
-		"snapshot restore --new-cluster --yes " + filepath.Join(old.dir, "all.snap"),
-		"board import --yes " + filepath.Join(old.dir, "board.jsonl"),
-	} {
-		fresh.run(newBinary, restore)
-		for _, read := range []string{"list -o name", "history results/w1/saved -o jsonl", "get claims/saved-done --raw",
-			"phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
-			if got, want := fresh.run(oldBinary, read), old.run(oldBinary, read); got != want || want == "" {
-				t.Errorf("after %s, %s gives\n%s\nwant\n%s", restore, read, got, want)
-			}
+	old.wantReleasedBackupsToRestore(newBinary)
+}
+
+func TestTheReleasedCommandLineBacksUpLevel2(t *testing.T) {
+	c := startCluster(t, 1, newBinary)
+	c.awaitLevel(fsm.MaxLevel)
+	loop := c.run(newBinary, "loop open -o name")
+	c.run(newBinary, "post claims/purged 1")
+	c.run(newBinary, "claim claims/purged --loop "+loop)
+	c.run(newBinary, "complete claims/purged --gen 1 --loop "+loop)
+	c.fill(oldBinary, "saved")
+	c.run(newBinary, "purge claims/purged* --state done")
+	b := c.board()
+	for range 110 { // more than level 1 keeps
+		_, err := b.Append(t.Context(), "results/w1/saved", []byte("3"), client.AppendOptions{})
+		must(t, err)
+	}
+	c.wantReleasedBackupsToRestore(oldBinary, newBinary)
+
+	c.run(oldBinary, "board fork default closed")
+	c.run(oldBinary, "board close closed --yes")
+	digest := " -o template={{.digest}}"
+	if file, live := c.run(oldBinary, "board replay closed.jsonl"+digest), c.run(oldBinary, "board describe closed"+digest); file != live {
+		t.Errorf("the file has the digest %s, and describe shows %s", file, live)
+	}
+
+	c.run(newBinary, "post claims/urgent 1 --priority 0")
+	for _, backup := range []string{"snapshot save refused", "board snapshot default --to refused", "board snapshot default"} {
+		if _, err := c.try(oldBinary, backup); err == nil || !strings.Contains(err.Error(), "with the new raftboard binary") {
+			t.Errorf("%s gives %v", backup, err)
 		}
-		fresh.wantNextItem("claims/saved-free")
+	}
+	c.run(newBinary, "snapshot save refused") // it would not replace a file that was left behind
+}
+
+// wantReleasedBackupsToRestore takes each kind of backup with the released binary, and restores it
+// into a new cluster of each of the binaries.
+func (c *cluster) wantReleasedBackupsToRestore(binaries ...string) {
+	c.t.Helper()
+	c.run(oldBinary, "snapshot save all.snap")
+	c.run(oldBinary, "board snapshot default --to board.jsonl")
+	piped := filepath.Join(c.dir, "piped.jsonl")
+	must(c.t, os.WriteFile(piped, []byte(c.run(oldBinary, "board snapshot default")), 0o600))
+	for _, binary := range binaries {
+		fresh := startCluster(c.t, 1, binary)
+		// A restore itself fails unless the records add up to the digest in the file.
+		for _, restore := range []string{
+			"snapshot restore --new-cluster --yes " + filepath.Join(c.dir, "all.snap"),
+			"board import --yes " + filepath.Join(c.dir, "board.jsonl"),
+			"board import --yes " + piped,
+		} {
+			fresh.run(binary, restore)
+			for _, read := range []string{"list -o name", "history results/w1/saved --limit 200 -o jsonl", "get claims/saved-done --raw",
+				"phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
+				if got, want := fresh.run(oldBinary, read), c.run(oldBinary, read); got != want || want == "" {
+					c.t.Errorf("after %s, %s gives\n%s\nwant\n%s", restore, read, got, want)
+				}
+			}
+			fresh.wantNextItem("claims/saved-free")
+			fresh.run(binary, "append results/w1/saved 4")
+		}
 	}
 }
