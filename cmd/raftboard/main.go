@@ -94,6 +94,7 @@ func (a *app) report(ctx context.Context, err error) error {
 		err = fmt.Errorf("interrupted: %w", context.Canceled)
 	}
 	line, hint := exitcode.Explain(err)
+	hint = a.onThisBoard(hint)
 	if line == "" {
 		return err
 	}
@@ -101,7 +102,7 @@ func (a *app) report(ctx context.Context, err error) error {
 	w := render.Document(a.stderr, a.stderrTerminal)
 	fmt.Fprintln(w, plain(line))
 	if hint != "" && !a.g.quiet {
-		fmt.Fprintln(w, "hint: "+a.onThisBoard(hint))
+		fmt.Fprintln(w, "hint: "+hint)
 	}
 	if last := lastLine(err); last != "" {
 		fmt.Fprintln(w, last)

@@ -22,6 +22,7 @@
 //	queue.go, patternqueue.go                       an item's status, and the order of ready items
 //	needs.go, delay.go, retention.go                prerequisites, delays, how long done items stay
 //	level.go, lane.go                               feature levels, lanes of idempotency keys
+//	level1backup.go                                 backups for callers that know only feature level 1
 //	archive.go, phaseroom.go                        freeing old messages and the history of phases
 //	eventlog.go                                     the feed
 //	phase.go, dispute.go, audit.go                  phases, their conflicts, their audit
