@@ -170,7 +170,7 @@ func (w *worker) retryAfter(lease *Lease) time.Duration {
 	return lease.RetryAfter()
 }
 
-// maxReason is how many bytes of valid UTF-8 a failure may carry (SPEC 1.2).
+// maxReason is how many bytes of valid UTF-8 a failure may carry.
 const maxReason = 512
 
 // reason fits an error into maxReason.
