@@ -121,7 +121,7 @@ func (p purger) remove(key string) {
 		return
 	}
 	ev := p.x.NewEvent()
-	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, ReasonPurged
+	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, reasonPurged
 	ev.PriorVersion = p.x.Entry(key).GetVersion()
 	ev.Version = p.x.Remove(key)
 	p.x.Emit(ev)
@@ -132,8 +132,8 @@ func mayBePurged(b *state.Board) bool {
 	return b.AtLevel(state.Level2) && b.Head().GetForgottenRev() > 0
 }
 
-// ReasonPurged marks the delete event of a key that left no tombstone.
-const ReasonPurged = "purged"
+// reasonPurged marks the delete event of a key that left no tombstone.
+const reasonPurged = "purged"
 
 // resultKeys lists the owned keys that hold the result or partial work of an item, and nothing else.
 func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
