@@ -24,3 +24,29 @@ packaged_tool() {
   fi
   go_tool "$@"
 }
+
+# python_tools puts Python, its checkers, the libraries that we test against, and Node on PATH.
+python_tools() {
+  local packages=(python=3.11.17 pip=26.2.1 pytest=9.1.1 ruff=0.16.9 mypy=2.3.0
+    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=24.16.0)
+  local prefix program
+  prefix=$cache/python-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
+  if [ ! -e "$prefix/.complete" ]; then
+    for program in micromamba flock; do
+      if ! command -v "$program" >/dev/null; then
+        echo "install $program: it is needed to set up ${packages[*]}" >&2
+        return 1
+      fi
+    done
+    mkdir -p "$cache"
+    # An environment records its own path, so it cannot be built elsewhere and moved into place.
+    (
+      flock 9 || exit
+      [ ! -e "$prefix/.complete" ] || exit 0
+      rm -rf "$prefix" &&
+        micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "${packages[@]}" >&2 &&
+        touch "$prefix/.complete"
+    ) 9>"$prefix.lock" || return
+  fi
+  PATH=$prefix/bin:$PATH
+}
