@@ -204,7 +204,7 @@ func (w *queueWalk) check() {
 		want := w.status(item)
 		w.seen[want]++
 		rows, _ := board.Why(b, key)
-		if got := board.StatusName(state.Status(b.Lease(key))); got != want || rows[1].What != want && rows[1].What+want != "freeready" {
+		if got := b.Lease(key).Status().Word(); got != want || rows[1].What != want && rows[1].What+want != "freeready" {
 			w.t.Fatalf("%s is listed as %s and explained as %s, want %s", key, got, rows[1].What, want)
 		}
 	}

@@ -380,7 +380,7 @@ func leases(b *state.Board, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) 
 	out := make([]*wirepb.LeaseRow, len(rows))
 	for i, row := range rows {
 		out[i] = &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
-			MissedKeepalives: row.Missed, Status: state.Status(row.Lease), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
+			MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
 		if row.ExpiresT != 0 { // an estimate: only board time decides
 			out[i].ExpiresWallMs = b.Wall() + row.ExpiresIn
 		}

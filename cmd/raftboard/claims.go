@@ -173,7 +173,7 @@ func claimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 		note = l.GetReason()
 	}
 	if wait := waitNote(row, now); wait != "" {
-		word, left = render.Cell{Text: board.StatusName(state.Status(l))}, render.Cell{}
+		word, left = render.Cell{Text: l.Status().Word()}, render.Cell{}
 		note = strings.TrimSuffix(wait+"; "+note, "; ")
 	}
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
@@ -189,7 +189,7 @@ func claimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 
 // waitNote says what keeps an item that nobody holds from being claimed, or "".
 func waitNote(row *wirepb.LeaseRow, now int64) string {
-	switch l := row.GetLease(); state.Status(l) {
+	switch l := row.GetLease(); l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED: // older nodes do not send the time
 		return "free in " + render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now)))
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:

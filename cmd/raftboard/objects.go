@@ -7,9 +7,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -193,7 +191,7 @@ func leaseObject(row *wirepb.LeaseRow) render.Object {
 	o.AddSet("reason", l.GetReason())
 	o.AddSet("result_ref", l.GetResultRef())
 	o.AddSet("previous", previousObjects(l.GetPrevious()))
-	o.Add("status", board.StatusName(state.Status(l)))
+	o.Add("status", l.Status().Word())
 	o.AddSet("free_in_ms", row.GetFreeInMs())
 	if l != nil && l.Priority != nil {
 		o.Add("priority", l.GetPriority())

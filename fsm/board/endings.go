@@ -58,7 +58,7 @@ func describeLostLease(x *state.Txn, r *boardpb.Result) {
 	}
 	l := x.Lease(r.Key)
 	if l.GetGeneration() == r.Generation { // a repeated answer may speak of an earlier holder
-		r.Status = state.Status(l)
+		r.Status = l.Status()
 	}
 	for _, p := range l.GetPrevious() {
 		if p.Generation == r.YourGeneration {

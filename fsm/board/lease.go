@@ -59,7 +59,7 @@ func inTheWay(x *state.Txn, o *boardpb.Claim) (first *boardpb.Result) {
 func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	l := x.Lease(key)
 	me := callerOf(x)
-	switch state.Status(l) {
+	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		if me.holds(l) || takeover && l.Owner == me.principal {
 			return nil

@@ -97,7 +97,7 @@ func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
 			found = cause
 		case next.State == parked:
 			found = next
-		case state.Status(next) == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		case next.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 			path = append(path, visit{next.Key, unmetNeeds(f.board, next, state.MaxNeeds)})
 		}
 		for len(path) > 0 && (found != nil || len(path[len(path)-1].needs) == 0) {
@@ -117,19 +117,11 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
 	for _, key := range unmetNeeds(b, l, whyWaiting) {
 		need := b.Lease(key)
-		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + StatusName(state.Status(need)), Command: "raftboard why " + key})
+		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Command: "raftboard why " + key})
 	}
 	if cause := newStuckFinder(b).cause(l); cause != nil {
 		rows = append(rows, WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked",
 			Command: "raftboard unpark " + cause.Key})
 	}
 	return rows
-}
-
-// StatusName is the status of an item as answers write it: "blocked".
-func StatusName(s boardpb.ItemStatus) string {
-	if s == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
-		return "unposted"
-	}
-	return strings.ToLower(strings.TrimPrefix(s.String(), "ITEM_STATUS_"))
 }

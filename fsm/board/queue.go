@@ -63,7 +63,7 @@ func FreeCandidate(x *state.Txn, o *boardpb.ClaimNext) (freed bool) {
 		if p.Match(d.ID) {
 			endIfDue(x, d.ID)
 			endDelay(x, d.ID)
-			freed = state.Status(x.Lease(d.ID)) == boardpb.ItemStatus_ITEM_STATUS_READY
+			freed = x.Lease(d.ID).Status() == boardpb.ItemStatus_ITEM_STATUS_READY
 		}
 		return !freed
 	})

@@ -74,7 +74,7 @@ func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
 
 // whyLease says who works on an item, or why nobody may.
 func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
-	switch status := state.Status(l); {
+	switch status := l.Status(); {
 	case l == nil && mayBePurged(b):
 		return []WhyRow{{What: "free", About: "nobody holds it", Command: "raftboard claim " + key}}
 	case l == nil:

@@ -159,7 +159,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
 	b.followTomb(key, oldKeyOf(b, key), old)
-	if Status(old) != Status(l) {
+	if old.Status() != l.Status() {
 		b.count(key, func(c *boardpb.NamespaceCounts) {
 			countLease(c, old, -1)
 			countLease(c, l, +1)

@@ -72,7 +72,7 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 		} else {
 			next.Unmet++
 		}
-		if Status(next) != Status(dependent) {
+		if next.Status() != dependent.Status() {
 			next.Rev = x.Rev()
 		}
 		x.PutLease(next)

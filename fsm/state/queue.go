@@ -6,38 +6,16 @@ import (
 	"github.com/tidwall/btree"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
 )
 
-// Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts,
-// listings and explanations all ask it, so they cannot disagree. A delay lasts until a commit ends it.
-func Status(l *boardpb.Lease) boardpb.ItemStatus {
-	switch {
-	case l == nil:
-	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
-		return boardpb.ItemStatus_ITEM_STATUS_HELD
-	case l.State == boardpb.LeaseState_LEASE_STATE_PARKED:
-		return boardpb.ItemStatus_ITEM_STATUS_PARKED
-	case l.State == boardpb.LeaseState_LEASE_STATE_DONE:
-		return boardpb.ItemStatus_ITEM_STATUS_DONE
-	case l.Unmet > 0 && !planted.Bug("M42"):
-		return boardpb.ItemStatus_ITEM_STATUS_BLOCKED
-	case l.FreeTMs > 0:
-		return boardpb.ItemStatus_ITEM_STATUS_DELAYED
-	case l.Posted:
-		return boardpb.ItemStatus_ITEM_STATUS_READY
-	}
-	return boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
-}
-
-func isReady(l *boardpb.Lease) bool   { return Status(l) == boardpb.ItemStatus_ITEM_STATUS_READY }
-func isDelayed(l *boardpb.Lease) bool { return Status(l) == boardpb.ItemStatus_ITEM_STATUS_DELAYED }
-func isDone(l *boardpb.Lease) bool    { return Status(l) == boardpb.ItemStatus_ITEM_STATUS_DONE }
+func isReady(l *boardpb.Lease) bool   { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY }
+func isDelayed(l *boardpb.Lease) bool { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED }
+func isDone(l *boardpb.Lease) bool    { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE }
 
 // countLease adds one lease to the count of its status, or with sign -1 takes it away.
 func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
 	n := uint64(sign) // -1 wraps, and adding it subtracts
-	switch Status(l) {
+	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		c.Held += n
 	case boardpb.ItemStatus_ITEM_STATUS_PARKED:

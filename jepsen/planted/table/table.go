@@ -193,7 +193,7 @@ func queue() []Mutant {
 			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q8"), Driver: Sim},
 		{Name: "M41", What: "items appended to an owned key are treated as versions, so the oldest vanish", Where: "fsm/board/entry.go",
 			Workloads: list("append"), Nemeses: list("kill"), Fires: list("A1", "A6"), Driver: Sim},
-		{Name: "M42", What: "an item is claimable before its prerequisites are done", Where: "fsm/state/queue.go",
+		{Name: "M42", What: "an item is claimable before its prerequisites are done", Where: "fsm/pb/status.go",
 			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q9"), Driver: Sim},
 	}
 }

@@ -1,0 +1,36 @@
+package boardpb
+
+import (
+	"strings"
+
+	"raftboard/jepsen/planted"
+)
+
+// Status is the one place that decides whether an item can be claimed. Claims, the queues, the counts,
+// listings and explanations all ask it, so they cannot disagree. A delay lasts until a commit ends it.
+func (l *Lease) Status() ItemStatus {
+	switch {
+	case l == nil:
+	case l.State == LeaseState_LEASE_STATE_HELD:
+		return ItemStatus_ITEM_STATUS_HELD
+	case l.State == LeaseState_LEASE_STATE_PARKED:
+		return ItemStatus_ITEM_STATUS_PARKED
+	case l.State == LeaseState_LEASE_STATE_DONE:
+		return ItemStatus_ITEM_STATUS_DONE
+	case l.Unmet > 0 && !planted.Bug("M42"):
+		return ItemStatus_ITEM_STATUS_BLOCKED
+	case l.FreeTMs > 0:
+		return ItemStatus_ITEM_STATUS_DELAYED
+	case l.Posted:
+		return ItemStatus_ITEM_STATUS_READY
+	}
+	return ItemStatus_ITEM_STATUS_UNSPECIFIED
+}
+
+// Word is the status of an item as answers write it: "blocked".
+func (s ItemStatus) Word() string {
+	if s == ItemStatus_ITEM_STATUS_UNSPECIFIED {
+		return "unposted"
+	}
+	return strings.ToLower(strings.TrimPrefix(s.String(), "ITEM_STATUS_"))
+}

@@ -1,0 +1,101 @@
+package jsonform
+
+import (
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Entry is one version of a key.
+func Entry(e *boardpb.Entry, withValue bool) Object {
+	o := Obj("key", e.GetKey(), "version", e.GetVersion(), "rev", e.GetRev())
+	o.AddSet("deleted", e.GetDeleted())
+	if withValue && !e.GetDeleted() {
+		o.Add("value", Raw(e.GetValue()))
+	}
+	o.Add("bytes", len(e.GetValue()))
+	o.Add("author", e.GetAuthor())
+	o.AddSet("acting_for", e.GetActingFor())
+	o.AddSet("loop", e.GetLoop())
+	o.Add("time", Time(e.GetWallMs()))
+	o.Add("t_ms", e.GetTMs())
+	o.AddSet("source", e.GetSource())
+	o.AddSet("summary", e.GetSummary())
+	if len(e.GetCites()) > 0 {
+		o.Add("cites", e.GetCites())
+	}
+	o.AddSet("generation", e.GetGeneration())
+	o.AddSet("execution", e.GetExecution())
+	o.AddSet("late", e.GetLate())
+	if c := e.GetForClaim(); c != nil {
+		o.Add("for_claim", Obj("key", c.GetKey(), "generation", c.GetGeneration()))
+	}
+	return o
+}
+
+// Lease is one row of claims.
+func Lease(row *wirepb.LeaseRow) Object {
+	l := row.GetLease()
+	o := Obj("key", l.GetKey(), "state", LeaseWord(l), "generation", l.GetGeneration())
+	o.AddSet("holder", l.GetOwner())
+	o.AddSet("loop", l.GetLoop())
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
+		o.Add("expires_in_ms", row.GetExpiresInMs())
+		o.AddSet("expires_at_estimate", Time(row.GetExpiresWallMs()))
+		o.Add("missed_keepalives", row.GetMissedKeepalives())
+	}
+	o.AddSet("ttl_ms", l.GetDurationMs())
+	o.AddSet("acquired_at", Time(l.GetAcquiredWallMs()))
+	o.Add("attempts", l.GetAttempts())
+	o.Add("posted", l.GetPosted())
+	if l.GetEndedBy() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
+		o.Add("ended_by", EnumWord(l.GetEndedBy().String(), "ENDED_BY_"))
+		o.AddSet("ended_at", Time(l.GetEndedWallMs()))
+	}
+	o.AddSet("reason", l.GetReason())
+	o.AddSet("result_ref", l.GetResultRef())
+	o.AddSet("previous", Previous(l.GetPrevious()))
+	o.Add("status", l.Status().Word())
+	o.AddSet("free_in_ms", row.GetFreeInMs())
+	if l != nil && l.Priority != nil {
+		o.Add("priority", l.GetPriority())
+	}
+	o.AddSet("needs", l.GetNeeds())
+	o.AddSet("unmet_needs", l.GetUnmet())
+	return o
+}
+
+// LeaseAt makes a row of a lease that was read without one: 0 ms left would say that it has run out.
+func LeaseAt(l *boardpb.Lease, now int64) *wirepb.LeaseRow {
+	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now), FreeInMs: max(0, l.GetFreeTMs()-now),
+		MissedKeepalives: uint32(max(0, now-l.GetHeartbeatTMs()) / max(1, l.GetDurationMs()/3))}
+}
+
+// Event is one line of the feed.
+func Event(e *boardpb.Event) Object {
+	o := Obj("rev", e.GetRev(), "sub", e.GetSub(), "time", Time(e.GetWallMs()), "t_ms", e.GetTMs(),
+		"kind", KindWord(e.GetKind()))
+	o.AddSet("key", e.GetKey())
+	o.AddSet("author", e.GetAuthor())
+	o.AddSet("acting_for", e.GetActingFor())
+	o.AddSet("loop", e.GetLoop())
+	o.AddSet("execution", e.GetExecution())
+	o.AddSet("seq", e.GetSeq())
+	o.AddSet("idempotency_key", e.GetIdempotencyKey())
+	o.AddSet("version", e.GetVersion())
+	o.AddSet("prior_version", e.GetPriorVersion())
+	o.AddSet("generation", e.GetGeneration())
+	o.AddSet("prior_generation", e.GetPriorGeneration())
+	o.AddSet("holder", e.GetHolder())
+	if e.GetCause() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
+		o.Add("cause", EnumWord(e.GetCause().String(), "ENDED_BY_"))
+	}
+	if e.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
+		o.Add("code", EnumWord(e.GetCode().String(), "CODE_"))
+	}
+	o.AddSet("reason", e.GetReason())
+	o.AddSet("to", e.GetTo())
+	o.AddSet("call_id", e.GetCallId())
+	o.AddSet("label", e.GetLabel())
+	o.AddSet("oldest_rev", e.GetOldestRev())
+	return o
+}

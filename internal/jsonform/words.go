@@ -1,0 +1,32 @@
+package jsonform
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Word names an answer as people and scripts read it: "ok", "conflict", "stale_lease".
+func Word(r *boardpb.Result) string {
+	if r.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
+		return EnumWord(r.GetCode().String(), "CODE_")
+	}
+	return EnumWord(r.GetOutcome().String(), "OUTCOME_")
+}
+
+// EnumWord turns a name of the protocol into the word people see: "LEASE_STATE_HELD" is "held".
+func EnumWord(name, prefix string) string {
+	return strings.ToLower(strings.TrimPrefix(name, prefix))
+}
+
+func ModeWord(m boardpb.Mode) string { return EnumWord(m.String(), "MODE_") }
+
+func KindWord(k boardpb.Kind) string { return EnumWord(k.String(), "KIND_") }
+
+// LeaseWord is the state people see: a lease that ran out is "expired", though it is free.
+func LeaseWord(l *boardpb.Lease) string {
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE && l.GetEndedBy() == boardpb.EndedBy_ENDED_BY_EXPIRED {
+		return "expired"
+	}
+	return EnumWord(l.GetState().String(), "LEASE_STATE_")
+}
