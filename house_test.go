@@ -108,6 +108,8 @@ func mayImport() map[string][]string {
 		"deploy":          {},
 		"internal":        {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
+		"internal/gateway/gatewaytest": {"client", "transport"},
+
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
 		"deploy/localcluster": {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc/metadata"
+
+	"raftboard/internal/inprocess"
 )
 
 // featureLevel is the highest feature level whose records this client knows. Every call states it,
@@ -105,6 +107,7 @@ type Client struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup // every goroutine of this client
 
+	node       inprocess.Conn // set by InProcess
 	routes     *router
 	keeper     *keeper
 	lanes      *lanes
@@ -140,6 +143,18 @@ func Dial(cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	c := newClient(cfg)
+	routes, err := newRouter(c)
+	if err != nil {
+		c.cancel()
+		return nil, err
+	}
+	c.routes = routes
+	c.start(c.keeper.run)
+	return c, nil
+}
+
+func newClient(cfg Config) *Client {
 	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits)}
 	base, cancel := context.WithCancel(context.Background())
 	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", featureLevel)
@@ -150,15 +165,8 @@ func Dial(cfg Config) (*Client, error) {
 		md.Set("raftboard-user", cfg.User)
 	}
 	c.ctx, c.cancel = metadata.NewOutgoingContext(base, md), cancel
-	routes, err := newRouter(c)
-	if err != nil {
-		cancel()
-		return nil, err
-	}
-	c.routes = routes
 	c.keeper = newKeeper(c)
-	c.start(c.keeper.run)
-	return c, nil
+	return c
 }
 
 func (c *Client) tokens() tokens { return c.cfg.tokens() }

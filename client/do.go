@@ -76,6 +76,9 @@ func harmless(cmd *boardpb.Command) bool {
 
 // call makes tries until one gives an answer, the context ends, or nobody leads.
 func (c *Client) call(ctx context.Context, req request) (answer, error) {
+	if c.node != nil {
+		return c.callInProcess(ctx, req)
+	}
 	start := time.Now()
 	until, own := ctx.Deadline()
 	if !own {

@@ -29,11 +29,20 @@ const (
 	pingTimeout = 5 * time.Second
 )
 
+// connection is a *grpc.ClientConn, or its counterpart inside a node.
+type connection interface {
+	grpc.ClientConnInterface
+	Connect()
+	GetState() connectivity.State
+	WaitForStateChange(context.Context, connectivity.State) bool
+	Close() error
+}
+
 // endpoint is one node's address: its connection, and the session on it while one is open.
 type endpoint struct {
 	c      *Client
 	addr   string
-	conn   *grpc.ClientConn
+	conn   connection
 	board  wirepb.BoardClient
 	health health // guarded by router.mu
 

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"raftboard/fsm"
+	"raftboard/internal/inprocess"
 	"raftboard/node"
 	"raftboard/transport/certs"
 )
@@ -31,6 +32,10 @@ type Config struct {
 	GRPCAddr  string // where clients and other nodes connect
 	RaftAddr  string // where the Raft of other nodes connects
 	AdminAddr string // /livez, /readyz, /metrics and /debug/pprof; "" is none
+
+	HTTPAddr  string   // where Gateway serves HTTP and MCP; "" is nowhere
+	HTTPHosts []string // host names that it answers to besides its addresses and those of its certificate
+	Gateway   func(inprocess.Node) inprocess.Gateway
 
 	AdvertiseGRPC string // what others are told; "" is the address listened on
 	AdvertiseRaft string
@@ -154,6 +159,9 @@ func (c *Config) Validate() error {
 	if err := c.validateTiming(); err != nil {
 		return err
 	}
+	if err := c.validateHTTP(); err != nil {
+		return err
+	}
 	return c.validateAddresses()
 }
 
@@ -183,9 +191,9 @@ func (c *Config) validateTLS() error {
 // validateAddresses keeps a server without credentials off the network.
 func (c *Config) validateAddresses() error {
 	for _, a := range []struct{ setting, addr string }{
-		{"grpc-addr", c.GRPCAddr}, {"raft-addr", c.RaftAddr}, {"admin-addr", c.AdminAddr},
+		{"grpc-addr", c.GRPCAddr}, {"raft-addr", c.RaftAddr}, {"admin-addr", c.AdminAddr}, {"http-addr", c.HTTPAddr},
 	} {
-		if a.addr == "" && a.setting == "admin-addr" {
+		if a.addr == "" && (a.setting == "admin-addr" || a.setting == "http-addr") {
 			continue
 		}
 		host, _, err := net.SplitHostPort(a.addr)

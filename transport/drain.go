@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"sync"
 	"time"
 
 	"raftboard/node"
@@ -81,7 +82,10 @@ func (s *Server) drain(ctx context.Context) {
 	graceful := make(chan struct{})
 	go func() {
 		defer close(graceful)
-		s.grpcServer.GracefulStop()
+		var ports sync.WaitGroup
+		ports.Go(s.grpcServer.GracefulStop)
+		s.http.drain(ctx)
+		ports.Wait()
 	}()
 	timer := time.NewTimer(finishCalls)
 	defer timer.Stop()
@@ -106,6 +110,7 @@ func (s *Server) closeAll(ctx context.Context) error {
 	if s.grpcServer != nil {
 		s.grpcServer.Stop()
 	}
+	s.http.close()
 	s.serving.Wait()
 	s.stopAdmin()
 	if s.service != nil {
@@ -120,7 +125,7 @@ func (s *Server) closeAll(ctx context.Context) error {
 		}
 		s.links.close()
 	}
-	for _, l := range []interface{ Close() error }{s.grpcListener, s.raftListener, s.adminListener} {
+	for _, l := range []interface{ Close() error }{s.grpcListener, s.raftListener, s.adminListener, s.httpListener} {
 		if l != nil {
 			l.Close() // most are closed by now; another close does no harm
 		}

@@ -47,6 +47,8 @@ type Server struct {
 	grpcServer                                *grpc.Server
 	health                                    *health.Server
 	stopAdmin                                 func()
+	httpListener                              net.Listener
+	http                                      *httpPort // nil without an HTTP address
 
 	ctx     context.Context // of everything that runs beside calls; ends with stop
 	stop    context.CancelFunc
@@ -92,6 +94,9 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) }) // who starts at the same time gets an answer
+	if s.httpListener != nil {
+		s.serveHTTP()
+	}
 	if s.enlist.clusterID() != "" {
 		if err := s.enlist.claim(ctx); err != nil {
 			return nil, err
@@ -116,6 +121,7 @@ func (s *Server) listen() error {
 		{"grpc-addr", s.cfg.GRPCAddr, &s.grpcListener},
 		{"raft-addr", s.cfg.RaftAddr, &s.raftListener},
 		{"admin-addr", s.cfg.AdminAddr, &s.adminListener},
+		{"http-addr", s.cfg.HTTPAddr, &s.httpListener},
 	} {
 		if l.addr == "" {
 			continue
@@ -328,7 +334,7 @@ func (c *Config) exposed() bool {
 	if c.Auth != AuthOff {
 		return false
 	}
-	for _, addr := range []string{c.GRPCAddr, c.RaftAddr, c.AdminAddr} {
+	for _, addr := range []string{c.GRPCAddr, c.RaftAddr, c.AdminAddr, c.HTTPAddr} {
 		if host, _, err := net.SplitHostPort(addr); err == nil && !loopback(host) {
 			return true
 		}

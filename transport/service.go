@@ -22,7 +22,7 @@ import (
 )
 
 // service is the one service layer: (context, actor, typed request) to Result. Every face
-// (the session, the unary doubles, later HTTP and MCP) is a thin adapter over it and adds
+// (the session, the unary doubles, the HTTP gateway) is a thin adapter over it and adds
 // no rule of its own.
 type service struct {
 	self    *boardpb.Node

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,18 +18,23 @@ func (a *app) devCommand() *cobra.Command {
 	cfg := transport.DefaultConfig()
 	cfg.AdminAddr, cfg.RaftAddr = "", "127.0.0.1:0"
 	var level string
-	c := leaf(verb{use: "dev", short: "Run one node for trying things out: no auth, loopback, data deleted on exit",
+	var c *cobra.Command
+	c = leaf(verb{use: "dev", short: "Run one node for trying things out: no auth, loopback, data deleted on exit",
 		examples: [2]string{`raftboard dev`, `raftboard dev --data-dir ./board --grpc-addr 127.0.0.1:9970`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
+			if cfg.HTTPAddr == "" && !c.Flags().Changed("http-addr") {
+				cfg.HTTPAddr = a.devHTTPAddr(cfg)
+			}
 			return a.dev(ctx, cfg, level)
 		}})
 	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients connect")
 	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
 	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data there")
 	c.Flags().StringVar(&level, "log-level", "error", "trace, debug, info, warn, error")
+	declareHTTP(c.Flags(), &cfg, "by default "+defaultHTTPAddr+", or a free port with another --grpc-addr")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
-	fromEnv(c.Flags(), "grpc-addr", "admin-addr", "data-dir", "log-level", "max-feature-level")
+	fromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "max-feature-level")
 	return c
 }
 
@@ -56,6 +62,9 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		if err := awaitReady(ctx, s); err != nil {
 			return // a signal, or the node failed: serve says which
 		}
+		if s.HTTPAddr() != "" {
+			a.warn("HTTP is at http://%[1]s, MCP at http://%[1]s/mcp", s.HTTPAddr())
+		}
 		endpoint := ""
 		if s.GRPCAddr() != "127.0.0.1:8970" {
 			endpoint = "export RAFTBOARD_ENDPOINTS=" + s.GRPCAddr() + "; "
@@ -63,6 +72,20 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		a.warn("gRPC %s is ready. Try: %sraftboard append facts/hello '\"world\"'; raftboard list; raftboard watch",
 			s.GRPCAddr(), endpoint)
 	})
+}
+
+const defaultHTTPAddr = "127.0.0.1:8972"
+
+// devHTTPAddr gives the default port only to the node on the default gRPC port. Several nodes can then
+// run on one machine, and clients that name no address all reach the same one.
+func (a *app) devHTTPAddr(cfg transport.Config) string {
+	if strings.HasSuffix(cfg.GRPCAddr, ":8970") && devPort(cfg.GRPCAddr) == nil {
+		if !strings.HasSuffix(cfg.AdminAddr, ":8972") && devPort(defaultHTTPAddr) == nil {
+			return defaultHTTPAddr
+		}
+		a.warn("warning: %s is in use, so HTTP gets a free port; --http-addr chooses one", defaultHTTPAddr)
+	}
+	return "127.0.0.1:0"
 }
 
 // devPort says early and in one line that the address is taken.

@@ -19,6 +19,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/hook"
+	"raftboard/internal/gateway"
 	"raftboard/node"
 	"raftboard/node/tracefile"
 	"raftboard/transport"
@@ -78,6 +79,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients and nodes connect")
 	fs.StringVar(&cfg.RaftAddr, "raft-addr", cfg.RaftAddr, "where the Raft of other nodes connects")
 	fs.StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
+	declareHTTP(fs, cfg, "empty: none")
 	fs.StringVar(&f.advertise, "advertise", "", "host that others reach this node by; where ports differ: --advertise-grpc, --advertise-raft")
 	fs.StringVar(&cfg.AdvertiseGRPC, "advertise-grpc", "", "host:port that others reach --grpc-addr by")
 	fs.StringVar(&cfg.AdvertiseRaft, "advertise-raft", "", "host:port that others reach --raft-addr by")
@@ -94,8 +96,8 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 		"with --auth off: addresses that are not loopback")
 	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "of one principal at this node; 0: no limit")
 	fs.DurationVar(&cfg.DrainDelay, "drain-delay", 0, "between \"not ready\" and handing over, on SIGTERM")
-	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "the same on every node")
-	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "the same on every node, like --leader-lease-timeout")
+	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "the same on every node, like --election-timeout and --leader-lease-timeout")
+	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "the same on every node")
 	fs.DurationVar(&cfg.Timing.Lease, "leader-lease-timeout", cfg.Timing.Lease, "the same on every node")
 	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "entries between two snapshots, at least; a large state waits until the log has grown by half of it")
 	fs.Uint64Var(&cfg.TrailingLogs, "trailing-logs", 10240, "entries kept behind a snapshot, of 1 GiB at most")
@@ -106,7 +108,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
 	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error")
 	fs.StringVar(&f.logFormat, "log-format", "auto", "auto (text on a terminal), text, json")
-	fold(fs, "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "leader-lease-timeout")
+	fold(fs, "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
 	var all []string
 	fs.VisitAll(func(flag *pflag.Flag) {
 		all = append(all, flag.Name)
@@ -116,6 +118,13 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 		}
 	})
 	fromEnv(fs, all...)
+}
+
+func declareHTTP(fs *pflag.FlagSet, cfg *transport.Config, unset string) {
+	cfg.Gateway = gateway.New
+	fs.StringVar(&cfg.HTTPAddr, "http-addr", "", "where HTTP and MCP are served, behind a proxy with --http-host; "+unset)
+	fs.StringSliceVar(&cfg.HTTPHosts, "http-host", nil, "host names that --http-addr answers to besides the node's addresses and those of its certificate")
+	fold(fs, "http-host")
 }
 
 func declareMaxFeatureLevel(fs *pflag.FlagSet, cfg *transport.Config) {
@@ -233,7 +242,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 		return startError(err)
 	}
 	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", cfg.TLS.Cert != "",
-		"version", cfg.Version)
+		"version", cfg.Version, "http", s.HTTPAddr())
 	sd := newNotifier()
 	sd.say("READY=1", "STATUS=serving on "+s.GRPCAddr())
 	signals.of(s)

@@ -25,6 +25,7 @@ type Options struct {
 	Auth   string                 // "token", with TLS; "" and "off": callers state their names
 	As     string                 // who Cluster.Client is
 	Say    func(who, what string) // hears what happens to the nodes
+	HTTP   bool                   // the nodes also serve HTTP and MCP
 }
 
 // Times and bounds of what is done to nodes.
@@ -51,6 +52,7 @@ type Node struct {
 	*Process
 	Name              string
 	GRPC, Raft, Admin string
+	HTTP              string // "" without Options.HTTP
 }
 
 // Start starts the nodes and waits until all of them are voters of one cluster with a leader. A
@@ -58,13 +60,16 @@ type Node struct {
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c := &Cluster{o: o}
 	var refused error
-	ports, err := FreePorts(3 * o.Nodes)
+	ports, err := FreePorts(4 * o.Nodes)
 	if err != nil {
 		return c, err
 	}
 	at := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	for i := range o.Nodes {
 		c.Nodes = append(c.Nodes, &Node{Name: fmt.Sprintf("node-%d", i+1), GRPC: at(3 * i), Raft: at(3*i + 1), Admin: at(3*i + 2)})
+		if o.HTTP {
+			c.Nodes[i].HTTP = at(3*o.Nodes + i)
+		}
 	}
 	if o.TLS {
 		if err := c.secure(); err != nil {
@@ -104,6 +109,9 @@ func (c *Cluster) start(n *Node) error {
 	if c.o.TLS {
 		p := c.certOf(n)
 		args = append(args, "--tls-cert", p.Cert, "--tls-key", p.Key, "--tls-ca", p.CA)
+	}
+	if n.HTTP != "" {
+		args = append(args, "--http-addr", n.HTTP)
 	}
 	p, err := Spawn(c.o.Binary, c.o.Dir, n.Name, append(args, c.o.Flags...)...)
 	if err == nil {

@@ -121,6 +121,12 @@ type caller struct {
 	node bool
 }
 
+// AuthInfo describes a connection that ClientPort accepted outside gRPC. As part of a gRPC peer in a
+// context, it makes Certificate and IsNode work for that connection.
+func (f *Files) AuthInfo(state tls.ConnectionState) credentials.AuthInfo {
+	return caller{TLSInfo: credentials.TLSInfo{State: state}, node: f.isNode(state.PeerCertificates)}
+}
+
 // Certificate answers the certificate that the caller of a gRPC call has shown and that was
 // verified; nil if it has shown none or the connection is plaintext.
 func Certificate(ctx context.Context) *x509.Certificate {

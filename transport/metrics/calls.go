@@ -20,6 +20,7 @@ type Face string
 const (
 	Session Face = "session"
 	Unary   Face = "unary"
+	HTTP    Face = "http" // the JSON API and MCP on the HTTP port
 )
 
 // calls counts the calls of clients by their kind.
@@ -65,7 +66,7 @@ func (c *calls) know(m proto.Message, oneof protoreflect.Name, arm func(proto.Me
 	for i := range fields.Len() {
 		field := fields.Get(i)
 		r.Set(field, r.NewField(field))
-		for _, face := range []Face{Session, Unary} {
+		for _, face := range []Face{Session, Unary, HTTP} {
 			c.kinds[kind{reflect.TypeOf(arm(m)), face}] = &series{op: string(field.Name())}
 		}
 	}

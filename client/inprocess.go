@@ -1,0 +1,126 @@
+package client
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	wirepb "raftboard/transport/pb"
+)
+
+// InProcess makes the client with which a node's HTTP gateway acts for one caller. It never connects
+// to another node, and it can neither export a board nor save a snapshot. Other programs use Dial.
+func InProcess(node inprocess.Conn) *Client {
+	c := newClient(DefaultConfig())
+	conn := inProcessConn{node}
+	c.node = node
+	c.routes = &router{c: c, closed: true, // a closed router learns no other endpoints
+		all: []*endpoint{{c: c, addr: "this node", conn: conn, board: wirepb.NewBoardClient(conn), configured: true}}}
+	c.start(c.keeper.run)
+	return c
+}
+
+// callInProcess is Client.call for a single node. It rides out an election, and leaves every other
+// reason to wait or to go elsewhere to the gateway's caller.
+func (c *Client) callInProcess(ctx context.Context, req request) (answer, error) {
+	limit := c.cfg.NoLeader
+	if req.held {
+		limit = heldTry
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if err := c.mayTry(ctx); err != nil {
+		return answer{}, unanswered(boardpb.Proposed_PROPOSED_NO, err, "the request ended before this call began")
+	}
+	cmd, uncertain := req.apply.GetCommand(), false
+	for n := 0; ; n++ {
+		ans := answer{sentAt: time.Now()}
+		if req.read != nil {
+			ans.read = c.node.Read(ctx, req.read)
+			ans.result = ans.read.Failure
+		} else {
+			ans.result = c.node.Apply(ctx, req.apply).Result
+		}
+		res := ans.result
+		c.lanes.record(cmd, res, false)
+		switch res.GetCode() {
+		case boardpb.Code_CODE_UNAVAILABLE:
+			uncertain = uncertain || cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN
+			until, _ := ctx.Deadline()
+			// A try that the deadline cuts short would turn "not done" into "unknown".
+			if (req.repeat || !uncertain) && time.Until(until) > time.Second && c.rest(ctx, backoff(n, shortestTry, time.Second/2)) == nil {
+				continue
+			}
+		case boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_READ_TIMEOUT:
+		default:
+			if !uncertain || !hidesEarlierTries(cmd, res) {
+				return ans, nil
+			}
+		}
+		if uncertain {
+			return answer{}, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, ctx.Err(), "%s", res.Message)
+		}
+		return answer{}, &Error{Result: res, cause: ctx.Err()}
+	}
+}
+
+// inProcessConn is a connection that always stands.
+type inProcessConn struct{ inprocess.Conn }
+
+func (inProcessConn) Connect()                                                    {}
+func (inProcessConn) Close() error                                                { return nil }
+func (inProcessConn) GetState() connectivity.State                                { return connectivity.Ready }
+func (inProcessConn) WaitForStateChange(context.Context, connectivity.State) bool { return false }
+
+func (c inProcessConn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+	if method != wirepb.Board_Watch_FullMethodName {
+		return nil, status.Errorf(codes.Internal, "%s needs a gRPC connection", method)
+	}
+	return &inProcessWatch{ctx: ctx, node: c.Conn, messages: make(chan *wirepb.WatchResponse)}, nil
+}
+
+// inProcessWatch is as much of a gRPC stream as Watch uses.
+type inProcessWatch struct {
+	grpc.ClientStream
+	ctx      context.Context
+	node     inprocess.Conn
+	messages chan *wirepb.WatchResponse
+}
+
+func (w *inProcessWatch) SendMsg(request any) error {
+	go func() { // ends with w.ctx
+		defer close(w.messages)
+		if cut := w.node.Watch(w.ctx, request.(*wirepb.WatchRequest), w.pass); cut != nil {
+			_ = w.pass(&wirepb.WatchResponse{Message: &wirepb.WatchResponse_Cut{Cut: cut}}) // fails if the reader has left
+		}
+	}()
+	return nil
+}
+
+func (w *inProcessWatch) pass(m *wirepb.WatchResponse) error {
+	select {
+	case w.messages <- m:
+		return nil
+	case <-w.ctx.Done():
+		return w.ctx.Err()
+	}
+}
+
+func (w *inProcessWatch) CloseSend() error { return nil }
+
+// RecvMsg leaves Live unset, so that the watch never moves to a shared stream.
+func (w *inProcessWatch) RecvMsg(into any) error {
+	m, open := <-w.messages
+	if !open {
+		return io.EOF
+	}
+	into.(*wirepb.WatchResponse).Message = m.Message
+	return nil
+}

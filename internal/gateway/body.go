@@ -1,0 +1,69 @@
+package gateway
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/problem"
+)
+
+const (
+	maxBodyBytes = 4 << 20 // as for one gRPC message
+	// maxBodyDepth leaves room around a value of the 64 levels that a board takes.
+	maxBodyDepth = 128
+)
+
+// bufferBody reads the body into memory, so that no handler meets one that is too large, too deep or
+// too slow. It returns false if it has refused the request.
+func bufferBody(w http.ResponseWriter, r *http.Request) bool {
+	if r.ContentLength == 0 {
+		return true
+	}
+	var body []byte
+	var err error
+	if r.ContentLength <= maxBodyBytes {
+		body, err = io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1))
+	}
+	switch {
+	case r.ContentLength > maxBodyBytes || len(body) > maxBodyBytes:
+		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "body", Got: uint64(max(r.ContentLength, 0)), Limit: maxBodyBytes,
+			Message: fmt.Sprintf("the body is larger than %d bytes", maxBodyBytes), Hint: "split it over several requests"})
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		problem.WriteStatus(w, http.StatusRequestTimeout, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
+			Message: fmt.Sprintf("only %d bytes of the body arrived in time", len(body)), Hint: "send the whole request within 10 seconds"})
+	case err != nil:
+		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
+			Message: "the body cannot be read: " + err.Error(), Hint: "send the request again"})
+	case tooDeep(body):
+		problem.Write(w, &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Field: "body", Limit: maxBodyDepth,
+			Message: fmt.Sprintf("the body is nested deeper than %d levels", maxBodyDepth), Hint: "flatten the value, or store it as a string"})
+	default:
+		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		return true
+	}
+	return false
+}
+
+// tooDeep counts brackets outside strings. The handlers find other faults of the JSON.
+func tooDeep(body []byte) bool {
+	depth, inString := 0, false
+	for i := 0; i < len(body) && depth <= maxBodyDepth; i++ {
+		switch c := body[i]; {
+		case c == '"':
+			inString = !inString
+		case c == '\\':
+			i++
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth = max(depth-1, 0)
+		}
+	}
+	return depth > maxBodyDepth
+}

@@ -1,0 +1,86 @@
+package gateway
+
+import (
+	"cmp"
+	"net/http"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/caller"
+	"raftboard/internal/gateway/problem"
+	"raftboard/internal/inprocess"
+)
+
+type gateway struct {
+	node     inprocess.Node
+	clients  *clientPool
+	api, mcp http.Handler
+}
+
+// New makes the gateway of a node. It is the value for transport.Config.Gateway.
+func New(node inprocess.Node) inprocess.Gateway {
+	return &gateway{
+		api:     http.NotFoundHandler(),
+		node:    node,
+		clients: newClientPool(),
+		mcp:     http.NotFoundHandler(),
+	}
+}
+
+func (g *gateway) Close() { g.clients.close() }
+
+func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w = deadlineWriter{w}
+	w.Header().Set("X-Content-Type-Options", "nosniff") // no browser may take an agent's text for a page
+	if refused := g.checkOrigin(r); refused != nil {
+		refuseUnread(w, r, refused)
+		return
+	}
+	if r.Method == http.MethodGet && r.URL.Path == "/openapi.json" {
+		g.api.ServeHTTP(w, r)
+		return
+	}
+	who, refused := g.authenticate(r)
+	if refused != nil {
+		refuseUnread(w, r, refused)
+		return
+	}
+	r = r.WithContext(caller.With(r.Context(), who))
+	if !bufferBody(w, r) {
+		return
+	}
+	pooled := g.clients.acquire(who.Node, who.Actor)
+	defer g.clients.release(pooled)
+	who.Client = pooled.client
+	if r.URL.Path == "/mcp" {
+		g.mcp.ServeHTTP(w, r)
+	} else {
+		g.api.ServeHTTP(w, r)
+	}
+}
+
+func (g *gateway) authenticate(r *http.Request) (*caller.Caller, *boardpb.Result) {
+	if refused := checkPlaceholders(r.Header); refused != nil {
+		return nil, refused
+	}
+	agent := r.Header.Get("Raftboard-Agent")
+	conn, actor, refused := g.node.Authenticate(r, cmp.Or(agent, "anonymous"))
+	switch {
+	case refused == nil:
+		return &caller.Caller{Actor: actor, Agent: agent, Node: conn}, nil
+	case refused.Code == boardpb.Code_CODE_UNAUTHENTICATED:
+		refused.Hint = "send the header Authorization: Bearer TOKEN; an operator makes a token with POST /v1/tokens"
+	case refused.Code == boardpb.Code_CODE_FORBIDDEN:
+		refused.Hint = "leave out the header Raftboard-As; only an operator may act as another principal"
+	case refused.Field == "raftboard-user":
+		refused.Field = "Raftboard-Agent"
+	}
+	return nil, refused
+}
+
+// refuseUnread answers without waiting for the body, which net/http does only on a connection that closes.
+func refuseUnread(w http.ResponseWriter, r *http.Request, refused *boardpb.Result) {
+	if r.ContentLength != 0 && r.ProtoMajor == 1 {
+		w.Header().Set("Connection", "close")
+	}
+	problem.Write(w, refused)
+}

@@ -1,0 +1,49 @@
+package gateway
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// checkOrigin keeps web pages away from the node, which matters most with authentication off. A page
+// either sends its own Origin, or points its own host name at the node (DNS rebinding).
+func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
+	if host := hostOf(r.Host); !g.node.IsOwnHost(host) && !arrivedAt(r, host) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Host",
+			Message: fmt.Sprintf("this node does not answer to the host name %+.100q", host),
+			Hint:    "use the node's own address; behind a proxy, start the node with --http-host NAME"}
+	}
+	for _, origin := range r.Header["Origin"] {
+		// A proxy may end TLS, so a page of this node can be https while the request is not.
+		if !strings.EqualFold(origin, "https://"+r.Host) && (r.TLS != nil || !strings.EqualFold(origin, "http://"+r.Host)) {
+			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Origin",
+				Message: fmt.Sprintf("web pages of %+.100q may not call this node", origin),
+				Hint:    "call the node from a program, without an Origin header"}
+		}
+	}
+	return nil
+}
+
+func hostOf(addr string) string { return strings.ToLower((&url.URL{Host: addr}).Hostname()) }
+
+func arrivedAt(r *http.Request, host string) bool {
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	return ok && hostOf(local.String()) == host
+}
+
+// checkPlaceholders notices a variable that an agent's host left unexpanded in its configuration.
+func checkPlaceholders(h http.Header) *boardpb.Result {
+	for _, name := range []string{"Authorization", "Raftboard-Agent", "Raftboard-As"} {
+		if strings.Contains(h.Get(name), "${") {
+			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: name,
+				Message: "the header " + name + " holds a literal ${…}, so its variable was not set",
+				Hint:    "export the variable, then start the client again"}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package inprocess
+
+import (
+	"context"
+	"net/http"
+
+	"google.golang.org/grpc"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Gateway serves a node's HTTP port. The node closes it when it stops.
+type Gateway interface {
+	http.Handler
+	Close()
+}
+
+// Node is what a gateway sees of its node.
+type Node interface {
+	Version() string
+	// IsOwnHost tells whether callers may reach this node under a host name or IP address.
+	IsOwnHost(host string) bool
+	// Authenticate checks the credential of a request that came to the node's HTTP port.
+	// With authentication off, a caller that states no name is called defaultName.
+	Authenticate(r *http.Request, defaultName string) (Conn, *boardpb.Actor, *boardpb.Result)
+}
+
+// Conn calls the node with one credential, which the node checks again at each call.
+type Conn interface {
+	// Apply and Read return refusals inside the response, which belongs to the caller.
+	Apply(context.Context, *wirepb.ApplyRequest) *wirepb.ApplyResponse
+	Read(context.Context, *wirepb.ReadRequest) *wirepb.ReadResponse
+	// Watch calls send for one message after the other, and never after it has returned. Other
+	// watchers share the messages, so send must not change them. The result says why the node ended
+	// the watch; it is nil if ctx ended or send failed.
+	Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result
+	// Invoke makes a unary call of the Cluster service.
+	Invoke(ctx context.Context, method string, request, reply any, opts ...grpc.CallOption) error
+}

@@ -1,0 +1,117 @@
+package transport
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/planted"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+// inProcessConn implements inprocess.Conn. It holds a credential in the form that gRPC gives it, so
+// that resolveActor remains the only place that decides who a caller is.
+type inProcessConn struct {
+	service *service
+	md      metadata.MD
+	peer    *peer.Peer
+}
+
+func (c *inProcessConn) incoming(ctx context.Context) context.Context {
+	return metadata.NewIncomingContext(peer.NewContext(ctx, c.peer), c.md)
+}
+
+// admit checks the credential and the rate of calls, and gives the node its own copy of the request.
+func (c *inProcessConn) admit(ctx context.Context, own, request proto.Message) (*boardpb.Actor, *boardpb.Result) {
+	actor, refused := c.service.resolveActor(c.incoming(ctx))
+	if refused == nil {
+		refused = c.service.paces.take(actor)
+	}
+	if refused == nil {
+		refused = copyRequest(own, request)
+	}
+	return actor, refused
+}
+
+// copyRequest encodes and decodes, so that nothing reaches the node that gRPC could not have carried.
+func copyRequest(own, request proto.Message) *boardpb.Result {
+	encoded, err := proto.Marshal(request)
+	if err == nil {
+		err = proto.Unmarshal(encoded, own)
+	}
+	if err != nil {
+		return refuse(boardpb.Code_CODE_BAD_ENCODING, "the request cannot be encoded: "+err.Error(), "send all text as UTF-8")
+	}
+	return nil
+}
+
+func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
+	own := &wirepb.ApplyRequest{}
+	actor, refused := c.admit(ctx, own, request)
+	if refused != nil {
+		return c.service.applied(refused, nil)
+	}
+	began := time.Now()
+	answer := c.service.apply(ctx, actor, own)
+	c.service.metrics.Wrote(metrics.HTTP, own.GetCommand(), answer.Result, time.Since(began))
+	planted.Point("answer-send")
+	answer.Result = proto.CloneOf(answer.Result) // the state may remember the original
+	return answer
+}
+
+func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	own := &wirepb.ReadRequest{}
+	actor, refused := c.admit(ctx, own, request)
+	if refused != nil {
+		return c.service.failedRead(refused)
+	}
+	began := time.Now()
+	answer := c.service.read(ctx, actor, own)
+	c.service.metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
+	return proto.CloneOf(answer) // it points into the state
+}
+
+func (c *inProcessConn) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
+	own := &wirepb.WatchRequest{}
+	actor, refused := c.admit(ctx, own, request)
+	if refused != nil {
+		return refused
+	}
+	// serveWatch gives up on a slow reader while send still blocks, but an HTTP handler must outlive its writes.
+	turn := make(chan struct{}, 1)
+	defer func() { turn <- struct{}{} }()
+	return c.service.serveWatch(ctx, actor, own, func(m *sending) error {
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-turn }()
+			return send(m.WatchResponse)
+		default:
+			return net.ErrClosed
+		}
+	})
+}
+
+func (c *inProcessConn) Invoke(ctx context.Context, method string, request, reply any, _ ...grpc.CallOption) error {
+	ctx = metadata.NewOutgoingContext(c.incoming(ctx), nil) // the client's metadata must not travel on to other nodes
+	decode := func(own any) error { return statusOf(copyRequest(own.(proto.Message), request.(proto.Message)), nil) }
+	for _, m := range wirepb.Cluster_ServiceDesc.Methods {
+		if method != "/"+wirepb.Cluster_ServiceDesc.ServiceName+"/"+m.MethodName {
+			continue
+		}
+		answer, err := m.Handler(clusterFace{service: c.service}, ctx, decode, nil)
+		if err == nil {
+			proto.Merge(reply.(proto.Message), answer.(proto.Message))
+		}
+		return err
+	}
+	return status.Errorf(codes.Internal, "%s needs a gRPC connection", method)
+}
