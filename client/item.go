@@ -13,22 +13,27 @@ import (
 // returns ErrCompacted if the board no longer has it. For an item that was posted below feature
 // level 2, the board does not know that version, and Input is Value.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
-	version := l.claimed.GetPostedVersion()
+	return l.loop.b.InputOf(ctx, l.claimed)
+}
+
+// InputOf is Lease.Input for a caller that has only the Result that granted one key.
+func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, error) {
+	version := grant.GetPostedVersion()
 	if version == 0 {
-		if !l.claimed.GetValueGone() {
-			return l.value, nil
+		if !grant.GetValueGone() {
+			return grant.GetValue(), nil
 		}
-		version = l.version // the answer had no room for the value
+		version = grant.GetVersion() // the answer had no room for the value
 	}
-	got, _, err := l.loop.b.History(ctx, l.Key(), 1, version+1, ReadOptions{})
+	got, _, err := b.History(ctx, grant.GetKey(), 1, version+1, ReadOptions{})
 	if err != nil && !errors.Is(err, ErrCompacted) && !errors.Is(err, ErrNotFound) {
 		return nil, err
 	}
 	if entries := got.GetEntries(); len(entries) > 0 && entries[0].Version == version {
 		return entries[0].Value, nil
 	}
-	return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key(), Version: version,
-		Message: fmt.Sprintf("the board no longer has %s@%d, the item's input", l.Key(), version),
+	return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: grant.GetKey(), Version: version,
+		Message: fmt.Sprintf("the board no longer has %s@%d, the item's input", grant.GetKey(), version),
 		Hint:    "post the input again under a new key"}}
 }
 
@@ -37,17 +42,20 @@ func (l *Lease) Needs() []*boardpb.Need { return l.claimed.GetNeeds() }
 
 // Attempt is the number of this attempt, from 1. Unlike Attempts, it starts again when a done item
 // is reopened.
-func (l *Lease) Attempt() uint32 {
+func (l *Lease) Attempt() uint32 { return AttemptOf(l.claimed) }
+
+// AttemptOf is Lease.Attempt for a caller that has only the Result that granted one key.
+func AttemptOf(grant *boardpb.Result) uint32 {
 	n := uint32(1)
-	for _, p := range l.previous {
+	for _, p := range grant.GetPrevious() {
 		if p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED {
-			return min(n, l.attempts)
+			return min(n, grant.GetAttempts())
 		}
 		if p.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
 			n++
 		}
 	}
-	return l.attempts
+	return grant.GetAttempts()
 }
 
 // Park fails the item and takes it out of the queue until an operator unparks it. The cluster must

@@ -75,6 +75,10 @@ func (c *Client) keyFor(ctx context.Context) (key string, release func()) {
 // assignKey gives a write its key. It waits while as many writes are under way as a session
 // carries, so that a burst of callers does not leave a lane for each of them on the board.
 func (c *Client) assignKey(ctx context.Context, cmd *boardpb.Command) (release func(), err error) {
+	if waitOf(cmd) > 0 { // it must not keep out the write that would end its wait
+		cmd.IdempotencyKey, release = c.keyFor(ctx)
+		return release, nil
+	}
 	writing := c.lanes.writing
 	if !writing.tryTake() {
 		ctx, cancel := c.withCallTimeout(ctx)

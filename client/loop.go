@@ -190,7 +190,7 @@ func (l *Loop) check(res *boardpb.Result) {
 	if !l.attached && loopForgotten(l.id, res) { // the board issued this id, so the loop has ended
 		res.Code, res.Hint = boardpb.Code_CODE_LOOP_ENDED, "open another"
 	}
-	if res.Code == boardpb.Code_CODE_LOOP_ENDED {
+	if res.Code == boardpb.Code_CODE_LOOP_ENDED || loopForgotten(l.id, res) {
 		l.end(res)
 	}
 }

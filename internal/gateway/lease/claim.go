@@ -1,0 +1,237 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// confirmWithin is how long a provisional grant keeps an item from others.
+	confirmWithin = 10 * time.Second
+	// askEvery is how often a waiting claim is repeated, which keeps its loop alive.
+	askEvery = privateTTL / 2
+	// A claim that nobody awaits is cleaned up for cleanUpFor, but delays its answer only by cleanUpWait.
+	cleanUpFor, cleanUpWait = time.Minute, 2 * time.Second
+)
+
+// Request asks for exactly one of Key, Keys and Next.
+type Request struct {
+	Key      string
+	Keys     []string // all or none
+	Next     string   // a pattern
+	TTLMs    *int64   // nil: the namespace's default
+	WaitMs   int64
+	Takeover bool // end the lease of another loop of the same principal
+}
+
+func (r Request) check() error {
+	switch {
+	case min(len(r.Key), 1)+min(len(r.Keys), 1)+min(len(r.Next), 1) != 1:
+		return badRequest("key", "a claim needs exactly one of key, keys and next", "name a key, a list of keys, or a pattern such as claims/* in next")
+	case r.Takeover && r.Next != "":
+		return badRequest("takeover", "next grants only items that nobody holds", "name the key to take over")
+	case r.WaitMs < 0 || r.WaitMs > client.MaxWait.Milliseconds():
+		return badRequest("wait_ms", fmt.Sprintf("%d is not between 0 and %d", r.WaitMs, client.MaxWait.Milliseconds()), "wait less, and then ask again")
+	}
+	return nil
+}
+
+// Claim returns grants only if the caller holds them now. Otherwise the Result has the outcome held,
+// done, not_ready or timeout. The retry of a claim whose lease has ended since is refused as a
+// heartbeat would be.
+//
+// If ctx ends first, the claim leaves the line. What it was granted is given back, unless the caller
+// has a key with which to ask again.
+func (ls *Loops) Claim(ctx context.Context, who Caller, req Request) (grants []Grant, res *boardpb.Result, err error) {
+	if err := req.check(); err != nil {
+		return nil, nil, err
+	}
+	until := time.Now().Add(time.Duration(req.WaitMs) * time.Millisecond)
+	private := who.Loop == "" && who.Agent == ""
+	under := func(loop string, opened bool) (empty bool, err error) {
+		c := &claim{Request: req, loops: ls, who: who, board: who.board(), loop: loop, private: private, until: until, admitted: opened}
+		grants, res, err = c.run(ctx)
+		return err == nil && len(grants) == 0 && !c.unsettled, err
+	}
+	if private {
+		err = ls.withPrivate(ctx, who, under)
+	} else {
+		err = ls.With(ctx, who, func(loop *client.Loop) error {
+			_, err := under(loop.ID(), false)
+			return err
+		})
+	}
+	return grants, res, err
+}
+
+// claim is one Request under one loop.
+type claim struct {
+	Request
+	loops   *Loops
+	who     Caller
+	board   *client.Board
+	loop    string
+	private bool
+	until   time.Time // the end of the wait
+
+	key       string // of the current command
+	after     uint64
+	confirmMs int64
+	admitted  bool // the request has passed the rate limit once
+	unsettled bool // the board may have a wait or a grant of which the caller knows nothing
+}
+
+func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, err error) {
+	releaseKey := func() {}
+	if c.key = c.who.Key; c.key == "" {
+		c.key, releaseKey = c.who.Client.ReserveKey()
+	}
+	if c.WaitMs > 0 {
+		c.confirmMs = confirmWithin.Milliseconds()
+	}
+	if res, err = c.decide(ctx); res.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
+		grants, err = c.accept(ctx, res)
+	}
+	if err == nil || !c.unsettled {
+		releaseKey()
+		if err != nil {
+			return nil, nil, err
+		}
+		return grants, res, nil
+	}
+	cleanUp, done := context.WithTimeout(context.WithoutCancel(ctx), cleanUpFor)
+	go func(granted *boardpb.Result) {
+		defer done()
+		defer releaseKey()
+		c.abandon(cleanUp, granted)
+	}(res)
+	pause(cleanUp, cleanUpWait)
+	if transient(err) || refusalOf(err) == nil { // the last step's "nothing was done" is not true of the claim
+		err = &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN,
+			Message: "the claim was interrupted, because this node is stopping, is overloaded or cannot reach a leader",
+			Hint:    "send it again to any node, with the same idempotency key if it had one"}}
+	}
+	return nil, nil, err
+}
+
+func transient(err error) bool {
+	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrLimitRequests) || errors.Is(err, client.ErrReadTimeout)
+}
+
+// decide sends commands until one has an outcome for the caller.
+func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
+	for {
+		res, err := c.await(ctx)
+		switch {
+		case c.confirmMs > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)):
+			c.confirmMs = 0 // the cluster is at feature level 1, or was when the first try arrived
+		case err != nil:
+			return nil, err
+		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED: // an earlier try left the line
+			c.key = nextKey(c.key)
+		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
+			c.key, c.after = nextKey(c.key), res.Next
+		default:
+			return res, nil
+		}
+	}
+}
+
+// await repeats the current command for as long as it is pending.
+func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
+	if c.WaitMs == 0 {
+		return c.ask(ctx)
+	}
+	for answered := time.Now(); ; {
+		sent := time.Now()
+		try, cancel := context.WithTimeout(ctx, askEvery)
+		res, err := c.ask(try)
+		cancel()
+		switch {
+		case res.GetOutcome() == boardpb.Outcome_OUTCOME_PENDING:
+			answered = time.Now()
+		case !transient(err), time.Since(answered) > patience, !c.admitted && errors.Is(err, client.ErrLimitRequests):
+			return res, err
+		}
+		// The board ends the wait by itself, but late after an election or if the claim has rejoined the line.
+		if err == nil && time.Since(c.until) > time.Second {
+			left, err := c.leaveLine(ctx)
+			if err != nil {
+				return nil, err
+			}
+			if left.Outcome == boardpb.Outcome_OUTCOME_CANCELLED || left.Outcome == boardpb.Outcome_OUTCOME_PENDING {
+				return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: res.Key, Holder: res.Holder, Rev: left.Rev,
+					Message: "nothing was granted within the wait", Hint: "claim again"}, nil
+			}
+		}
+		if !pause(ctx, 4*shortestPause-time.Since(sent)) { // a node that is stopping answers at once
+			return nil, errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+// ask sends the current command once.
+func (c *claim) ask(ctx context.Context) (*boardpb.Result, error) {
+	cmd := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: c.Key, Keys: c.Keys, Takeover: c.Takeover,
+		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs}}}
+	if c.Next != "" {
+		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: c.Next, After: c.after,
+			DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs}}
+	}
+	res, err := c.send(ctx, c.loop, c.key, cmd)
+	if err == nil {
+		c.unsettled = res.Outcome == boardpb.Outcome_OUTCOME_OK || res.Outcome == boardpb.Outcome_OUTCOME_PENDING
+	} else if errors.Is(err, client.ErrUnknown) {
+		c.unsettled = true
+	}
+	return res, err
+}
+
+func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {
+	step := func() (*boardpb.Result, error) { return send(ctx, c.board, loop, key, cmd) }
+	if c.admitted {
+		return paced(ctx, step)
+	}
+	res, err := step()
+	c.admitted = !errors.Is(err, client.ErrLimitRequests)
+	return res, err
+}
+
+// leaveLine cancels the wait, or returns its outcome. That is pending if the wait belongs to the
+// private loop of an earlier try, with which it will end.
+func (c *claim) leaveLine(ctx context.Context) (*boardpb.Result, error) {
+	return c.send(ctx, c.loop, "", &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: c.key}}})
+}
+
+// abandon cleans up after a claim whose caller gets no grant. granted is the board's answer, if
+// there was one. There is nobody to report a failure to, and the wait or lease then runs out.
+func (c *claim) abandon(ctx context.Context, granted *boardpb.Result) {
+	if granted == nil && c.WaitMs > 0 {
+		left, err := c.leaveLine(ctx)
+		if errors.Is(err, client.ErrNotFound) && pause(ctx, time.Second) { // the cancellation may have overtaken the claim
+			left, _ = c.leaveLine(ctx)
+		}
+		if left.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+			return
+		}
+	}
+	if c.who.Key != "" {
+		return // another node may be handing this grant to a retry
+	}
+	if granted == nil {
+		granted, _ = c.ask(ctx)
+	}
+	if granted.GetReplayed() && len(c.Keys) > 0 && !c.private {
+		return // this replay does not say which of the keys the loop held before
+	}
+	for _, one := range perKey(granted) {
+		if !one.Renewed {
+			c.giveBack(ctx, c.handle(c.loop, one))
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package lease
+
+import (
+	"context"
+	"errors"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+// Heartbeat renews a lease by extendMs, or by its own duration if that is nil. It ignores the
+// caller's key, because a replayed answer would vouch for a lease that may have ended since.
+func (ls *Loops) Heartbeat(ctx context.Context, who Caller, h Handle, extendMs *int64) (*boardpb.Result, error) {
+	who.Key = ""
+	return ls.Do(ctx, who, h, heartbeat(h.Key, h.Generation, extendMs))
+}
+
+// Complete marks the item as done. It fills in the key and generation of op.
+func (ls *Loops) Complete(ctx context.Context, who Caller, h Handle, op *boardpb.Complete) (*boardpb.Result, error) {
+	op.Key, op.Generation = h.Key, h.Generation
+	return ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
+}
+
+// Fail gives the item back with a reason, or parks it. It fills in the key and generation of op.
+func (ls *Loops) Fail(ctx context.Context, who Caller, h Handle, op *boardpb.Fail) (*boardpb.Result, error) {
+	op.Key, op.Generation = h.Key, h.Generation
+	return ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
+}
+
+// Release gives the item back. With refund the attempt does not count, except at feature level 1,
+// where every grant counts.
+func (ls *Loops) Release(ctx context.Context, who Caller, h Handle, refund bool) (*boardpb.Result, error) {
+	op := &boardpb.Release{Key: h.Key, Generation: h.Generation, Refund: refund}
+	res, err := ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
+	if refund && errors.Is(err, client.ErrNotActive) {
+		return ls.Release(ctx, who, h, false)
+	}
+	return res, err
+}
+
+// Do sends a write that names the lease, under the lease's loop. If that loop is gone, it asks
+// under another. The board then replays its first answer to a retry, and otherwise says what became
+// of the lease instead of naming a loop that the caller never opened.
+func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Command) (*boardpb.Result, error) {
+	b := who.Client.BoardOf(who.Board, h.Incarnation)
+	res, err := send(ctx, b, h.Loop, who.Key, cmd)
+	if !loopGone(err) {
+		return res, err
+	}
+	return paced(ctx, func() (res *boardpb.Result, err error) {
+		err = ls.withPrivate(ctx, who, func(loop string, _ bool) (bool, error) {
+			res, err = send(ctx, b, loop, who.Key, cmd)
+			return cmd.GetTxn() == nil, err // a transaction can claim
+		})
+		return res, err
+	})
+}
+
+func heartbeat(key string, generation uint64, extendMs *int64) *boardpb.Command {
+	return &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: &boardpb.Heartbeat{Key: key, Generation: generation, ExtendMs: extendMs}}}
+}

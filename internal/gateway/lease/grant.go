@@ -1,0 +1,129 @@
+package lease
+
+import (
+	"context"
+	"errors"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Grant is a lease that the caller holds, with what it needs for the work.
+type Grant struct {
+	Handle    Handle
+	Result    *boardpb.Result // of this key: its value, expiry, needs, and earlier attempts with their partial work
+	Input     []byte          // the value that the item was posted with; nil if it was not posted
+	InputGone bool            // checkpoints have pushed the input out of the key's history
+	Attempt   uint32          // from 1
+}
+
+// perKey returns one Result for each key that a claim was granted.
+func perKey(res *boardpb.Result) []*boardpb.Result {
+	switch {
+	case res.GetOutcome() != boardpb.Outcome_OUTCOME_OK:
+		return nil
+	case len(res.Results) > 0:
+		return res.Results
+	}
+	return []*boardpb.Result{res}
+}
+
+func (c *claim) handle(loop string, one *boardpb.Result) Handle {
+	return Handle{Incarnation: c.board.Incarnation(), Loop: loop, Key: one.Key, Generation: one.Generation}
+}
+
+// accept turns the board's answer into grants.
+func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant, err error) {
+	holder := c.loop
+	if res.Replayed || c.WaitMs > 0 {
+		if holder, err = c.confirm(ctx, res); err != nil {
+			return nil, err
+		}
+	}
+	if c.confirmMs > 0 && !c.private {
+		if err := c.cover(ctx, holder, res); err != nil {
+			return nil, err
+		}
+	}
+	for _, one := range perKey(res) {
+		input, err := paced(ctx, func() ([]byte, error) { return c.board.InputOf(ctx, one) })
+		gone := errors.Is(err, client.ErrCompacted)
+		if err != nil && !gone {
+			return nil, err
+		}
+		grants = append(grants, Grant{Handle: c.handle(holder, one), Result: one, Input: input, InputGone: gone, Attempt: client.AttemptOf(one)})
+	}
+	return grants, ctx.Err()
+}
+
+// confirm proves that the leases of res still live, gives them their full duration, and returns the
+// loop that holds them.
+func (c *claim) confirm(ctx context.Context, res *boardpb.Result) (holder string, err error) {
+	if !res.Replayed {
+		// A waiting retry may also be handed a grant to the loop of the first try.
+		if err := c.renew(ctx, c.loop, res); !errors.Is(err, client.ErrNotHolder) {
+			return c.loop, err
+		}
+	}
+	first := perKey(res)[0]
+	found, err := paced(ctx, func() (*wirepb.LeasesAnswer, error) {
+		found, _, err := c.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: first.Key, Limit: 1}, client.ReadOptions{})
+		return found, err
+	})
+	if err != nil {
+		return "", err
+	}
+	holder = c.loop
+	for _, row := range found.GetLeases() {
+		if l := row.Lease; l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == first.Generation {
+			holder = l.Loop
+		}
+	}
+	return holder, c.renew(ctx, holder, res)
+}
+
+// renew sends a heartbeat for each lease of res, and writes the new expiry into res.
+func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) error {
+	for _, one := range perKey(res) {
+		now, err := c.send(ctx, loop, "", heartbeat(one.Key, one.Generation, nil))
+		if err != nil {
+			return err
+		}
+		one.ExpiresTMs, one.ExpiresInMs = now.ExpiresTMs, now.ExpiresInMs
+		res.TMs, res.WallMs, res.Ended = now.TMs, now.WallMs, append(res.Ended, now.Ended...)
+	}
+	return nil
+}
+
+// cover claims confirmed keys again, because only then do the loop's keepalives renew them. A
+// transaction could confirm and cover at once, but hooks would take it for a write of the caller.
+func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) error {
+	leases, op := perKey(res), &boardpb.Claim{}
+	for _, one := range leases {
+		op.Keys = append(op.Keys, one.Key)
+	}
+	now, err := c.send(ctx, loop, "", &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}})
+	if err != nil {
+		return err
+	}
+	res.Ended = append(res.Ended, now.Ended...)
+	lost := now.Outcome != boardpb.Outcome_OUTCOME_OK
+	for i, one := range perKey(now) {
+		if one.Generation != leases[i].Generation { // the lease ended just now, and a retry would not find this new one
+			lost = true
+			c.giveBack(ctx, c.handle(loop, one))
+		}
+	}
+	if lost {
+		return c.renew(ctx, loop, res) // its refusal says what became of the lease
+	}
+	return nil
+}
+
+// giveBack releases a grant that nobody was told of. If that fails, the lease runs out.
+func (c *claim) giveBack(ctx context.Context, h Handle) {
+	who := c.who
+	who.Key = ""
+	_, _ = paced(ctx, func() (*boardpb.Result, error) { return c.loops.Release(ctx, who, h, true) })
+}

@@ -1,0 +1,202 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+	"weak"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// AgentTTL is how long an agent may be silent before its loop forgets which files it has seen.
+	// Its leases have their own durations.
+	AgentTTL = 30 * time.Minute
+	// privateTTL is short because a board has room for 100,000 live loops.
+	privateTTL = 6 * time.Second
+
+	renewEvery = time.Second
+	maxCached  = 4096 // callers
+	maxSpares  = 64   // of one caller
+)
+
+// Caller says who asks. Its loop is Loop if that is set, or else the loop of Agent.
+type Caller struct {
+	Client *client.Client
+	Board  string
+	Loop   string
+	Agent  string
+	Renew  bool   // using the agent's loop also renews its leases, at most once a second
+	Key    string // the idempotency key of a claim or of its end; one in the context is ignored
+}
+
+func (c Caller) board() *client.Board { return c.Client.BoardOf(c.Board, "") }
+
+// Loops finds the loops of callers. It only saves commits, so any number of them may serve one
+// cluster. The zero value is ready for use.
+type Loops struct {
+	mu    sync.Mutex
+	cache map[cacheKey]*cached
+}
+
+type cacheKey struct {
+	client       weak.Pointer[client.Client] // stands for the principal
+	board, agent string
+}
+
+type cached struct {
+	agentLoop string
+	renewed   time.Time
+	spares    []spare // the newest is last
+}
+
+// spare is a private loop that was never granted anything. Reusing it keeps a caller that polls
+// from filling the board with loops and their events.
+type spare struct {
+	id   string
+	used time.Time
+}
+
+// update runs change on the caller's entry, under the lock.
+func (ls *Loops) update(who Caller, change func(*cached)) {
+	key := cacheKey{weak.Make(who.Client), who.Board, who.Agent}
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	entry, known := ls.cache[key]
+	if !known {
+		entry = &cached{}
+	}
+	change(entry)
+	if known || entry.agentLoop == "" && len(entry.spares) == 0 {
+		return // names that the board has not accepted take no room
+	}
+	if ls.cache == nil || len(ls.cache) >= maxCached {
+		ls.cache = map[cacheKey]*cached{}
+	}
+	ls.cache[key] = entry
+}
+
+// AgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
+// commit, which Loops.With saves.
+func AgentLoop(ctx context.Context, b *client.Board, name string) (*client.Loop, error) {
+	if name == "" {
+		return nil, badRequest("loop", "this call needs to know which agent makes it", "send the header Raftboard-Agent with a name that only this agent uses")
+	}
+	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: name, Label: name, TTL: AgentTTL, Manual: true})
+	if err != nil {
+		return nil, err
+	}
+	return b.AttachLoop(loop.ID()), nil
+}
+
+// With calls use with the caller's attached loop. If an agent's loop turns out to have ended, it
+// calls use once more, with a new one.
+func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) error) error {
+	if who.Loop != "" {
+		return use(who.board().AttachLoop(who.Loop))
+	}
+	var id string
+	ls.update(who, func(c *cached) { id = c.agentLoop })
+	if id != "" {
+		loop := who.board().AttachLoop(id)
+		ended, err := ls.useAndRenew(ctx, who, loop, use)
+		if !ended {
+			return err
+		}
+	}
+	loop, err := AgentLoop(ctx, who.board(), who.Agent)
+	if err != nil {
+		return err
+	}
+	ls.update(who, func(c *cached) { c.agentLoop, c.renewed = loop.ID(), time.Time{} })
+	_, err = ls.useAndRenew(ctx, who, loop, use)
+	return err
+}
+
+// useAndRenew renews beside the call, so that the two can share a commit. It reports whether the
+// call was refused because the loop has ended.
+func (ls *Loops) useAndRenew(ctx context.Context, who Caller, loop *client.Loop, use func(*client.Loop) error) (ended bool, err error) {
+	var renewal sync.WaitGroup
+	defer renewal.Wait()
+	ls.update(who, func(c *cached) {
+		if who.Renew && time.Since(c.renewed) >= renewEvery {
+			c.renewed = time.Now()
+			renewal.Go(func() { ls.renew(ctx, who, loop.ID()) })
+		}
+	})
+	err = use(loop)
+	return hasEnded(loop) || loopGone(err), err
+}
+
+// renew does not fail the call beside it: the next call tries again, and the board reports a lease
+// that was lost meanwhile.
+func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
+	loop := who.board().AttachLoop(id)
+	_, err := loop.Keepalive(ctx)
+	if err == nil && hasEnded(loop) { // another node may have opened its successor, which holds leases
+		if loop, err = AgentLoop(ctx, who.board(), who.Agent); err == nil {
+			ls.update(who, func(c *cached) { c.agentLoop = loop.ID() })
+			_, err = loop.Keepalive(ctx)
+		}
+	}
+	if err != nil {
+		ls.update(who, func(c *cached) { c.renewed = time.Time{} })
+	}
+}
+
+// withPrivate calls use with a loop that holds nothing and that nobody else uses. use reports
+// whether it is certain that the loop still holds nothing.
+func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop string, opened bool) (empty bool, err error)) error {
+	var id string
+	ls.update(who, func(c *cached) {
+		if n := len(c.spares) - 1; n >= 0 && time.Since(c.spares[n].used) < privateTTL {
+			id, c.spares = c.spares[n].id, c.spares[:n]
+		} else {
+			c.spares = nil
+		}
+	})
+	for retries := 2; ; retries, id = retries-1, "" {
+		opened := id == ""
+		if opened {
+			loop, err := who.board().OpenLoop(ctx, client.LoopOptions{Label: "claim", TTL: privateTTL, Manual: true})
+			if err != nil {
+				return err
+			}
+			id = loop.ID()
+		}
+		empty, err := use(id, opened)
+		if loopGone(err) && retries > 0 {
+			continue
+		}
+		if empty {
+			ls.update(who, func(c *cached) {
+				c.spares = append(c.spares[max(0, len(c.spares)+1-maxSpares):], spare{id, time.Now()})
+			})
+		}
+		return err
+	}
+}
+
+func hasEnded(loop *client.Loop) bool {
+	select {
+	case <-loop.Ended():
+		return true
+	default:
+		return false
+	}
+}
+
+// loopGone reports that a command was refused because its loop has ended or is forgotten.
+func loopGone(err error) bool {
+	return errors.Is(err, client.ErrLoopEnded) || errors.Is(err, client.ErrNotFound) && refusalOf(err).GetLoop() != ""
+}
+
+func refusalOf(err error) *boardpb.Result {
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		return refused.Result
+	}
+	return nil
+}
