@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/caller"
+	"raftboard/internal/gateway/httpapi"
 	"raftboard/internal/gateway/problem"
 	"raftboard/internal/inprocess"
 )
@@ -19,7 +20,7 @@ type gateway struct {
 // New makes the gateway of a node. It is the value for transport.Config.Gateway.
 func New(node inprocess.Node) inprocess.Gateway {
 	return &gateway{
-		api:     http.NotFoundHandler(),
+		api:     httpapi.New(node.Version()),
 		node:    node,
 		clients: newClientPool(),
 		mcp:     http.NotFoundHandler(),

@@ -1,0 +1,214 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"reflect"
+	"strconv"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// maxElements bounds an array or object that is decoded into Go values, which can be a hundred
+// times larger than their JSON. No operation takes as many.
+const maxElements = 100_000
+
+// decodeBody reads the body as JSON whatever its content type says, because `curl -d` calls it a
+// form. Unlike encoding/json, it refuses repeated members, names in the wrong case and broken text.
+func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
+	body, err := io.ReadAll(r.Body) // the gateway has bounded it
+	if err != nil {
+		return badRequest("body", "send the request again", "the body could not be read: %v", err)
+	}
+	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
+		return statusError{badRequest("Content-Encoding", "send it uncompressed", "the body is encoded as %.20q", coding), http.StatusUnsupportedMediaType}
+	}
+	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
+	trimmed := bytes.Trim(body, " \t\r\n")
+	switch {
+	case len(trimmed) > 0:
+		if err := checkJSON(body); err != nil {
+			return err
+		}
+	case len(in.body) > 0 && isRaw(in.body[0].typ):
+		return badRequest("body", `send a JSON value, such as {"a":1}, "text" or null`, "the body is empty")
+	case len(in.body)+len(in.members) == 0:
+		return nil
+	default:
+		trimmed = []byte("{}")
+	}
+	if len(in.body) == 0 {
+		return decodeStruct("", trimmed, in.members, in.query, into)
+	}
+	f := &in.body[0]
+	if isRaw(f.typ) {
+		trimmed = body
+	}
+	return f.decodeJSON("", trimmed, into.FieldByIndex(f.index))
+}
+
+func checkJSON(body []byte) error {
+	if utf8.Valid(body) && json.Valid(body) {
+		return nil
+	}
+	res := &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Field: "body", Hint: "encode it as UTF-8"}
+	syntax, malformed := errors.AsType[*json.SyntaxError](json.Unmarshal(body, new(json.RawMessage)))
+	switch {
+	case bytes.HasPrefix(body, []byte("\xff\xfe")) || bytes.HasPrefix(body, []byte("\xfe\xff")) || bytes.IndexByte(body[:min(2, len(body))], 0) >= 0:
+		res.Message = "the body looks like UTF-16 or UTF-32"
+	case malformed:
+		res.Offset = uint64(max(syntax.Offset-1, 0))
+		res.Message = fmt.Sprintf("the body is not JSON at byte %d: %v", res.Offset, syntax)
+		res.Hint = `send one JSON value; text needs double quotes, as in "text"`
+	default:
+		for {
+			c, size := utf8.DecodeRune(body[res.Offset:])
+			if c == utf8.RuneError && size <= 1 {
+				break
+			}
+			res.Offset += uint64(size)
+		}
+		res.Message = fmt.Sprintf("the body is not UTF-8 at byte %d", res.Offset)
+	}
+	return refuse(res)
+}
+
+func isRaw(t reflect.Type) bool { return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 }
+
+// decodeJSON stores a valid JSON value in v. The path names it in a refusal, and is "" for the body.
+func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
+	switch kind := v.Kind(); {
+	case isRaw(v.Type()):
+		v.SetBytes(raw)
+		return nil
+	case kind == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		return f.decodeJSON(path, raw, v.Elem())
+	case kind == reflect.Struct:
+		return decodeStruct(path, raw, f.members, nil, v)
+	case kind == reflect.Slice && raw[0] == '[':
+		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
+		return eachElement(path, raw, func(path, _ string, raw []byte) error { return f.decodeJSON(path, raw, appendZero(v)) })
+	case kind == reflect.Map && raw[0] == '{':
+		v.Set(reflect.MakeMap(v.Type()))
+		return eachElement(path, raw, func(path, name string, raw []byte) error {
+			element := reflect.New(v.Type().Elem()).Elem()
+			err := f.decodeJSON(path, raw, element)
+			v.SetMapIndex(reflect.ValueOf(name), element)
+			return err
+		})
+	case kind == reflect.String && raw[0] == '"':
+		var text string
+		if json.Unmarshal(raw, &text) != nil || hasLoneSurrogate(raw) {
+			return badRequest(path, "send whole Unicode characters", "%s contains half of a surrogate pair", path)
+		}
+		return f.parse(path, text, v)
+	case kind == reflect.Bool && (raw[0] == 't' || raw[0] == 'f'), v.CanInt(), v.CanUint(), v.CanFloat():
+		return f.parse(path, string(raw), v)
+	}
+	return wrongType(cmp.Or(path, "body"), string(raw), v.Type())
+}
+
+// decodeStruct stores an object in v. A null member counts as absent, except where any value may stand.
+func decodeStruct(path string, raw []byte, members, parameters []field, v reflect.Value) error {
+	if raw[0] != '{' {
+		return wrongType(cmp.Or(path, "body"), string(raw), v.Type())
+	}
+	given := make([]bool, len(members))
+	err := eachElement(path, raw, func(path, name string, raw []byte) error {
+		i := indexOf(members, name)
+		if i < 0 {
+			return unknownName("field", path, members, parameters, "send it as a parameter of the URL")
+		}
+		f := &members[i]
+		if raw[0] == 'n' && !isRaw(f.typ) {
+			return nil
+		}
+		given[i] = true
+		return f.decodeJSON(path, raw, v.FieldByIndex(f.index))
+	})
+	if err != nil {
+		return err
+	}
+	for i, f := range members {
+		if f.required && !given[i] {
+			name := memberPath(path, f.name)
+			return badRequest(name, "add it to the JSON body", "the field %s is missing", name)
+		}
+	}
+	return nil
+}
+
+func memberPath(path, name string) string {
+	if path == "" {
+		return name
+	}
+	return path + "." + name
+}
+
+// eachElement visits the members of a valid object, or the elements of a valid array.
+func eachElement(path string, raw []byte, visit func(path, name string, raw []byte) error) error {
+	dec := json.NewDecoder(bytes.NewReader(raw))
+	if _, err := dec.Token(); err != nil {
+		return err
+	}
+	seen := map[string]bool{}
+	for i := 0; dec.More(); i++ {
+		if i == maxElements {
+			return refuse(&boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: path, Limit: maxElements,
+				Message: fmt.Sprintf("%s has more than %d elements", cmp.Or(path, "the body"), maxElements), Hint: "split it over several requests"})
+		}
+		var name, inner string
+		if raw[0] == '[' {
+			inner = path + "[" + strconv.Itoa(i) + "]"
+		} else {
+			token, err := dec.Token()
+			if err != nil {
+				return err
+			}
+			name, _ = token.(string)
+			if inner = memberPath(path, name); seen[name] {
+				return badRequest(inner, "send it once", "the field %.100q is repeated", inner)
+			}
+			seen[name] = true
+		}
+		var value json.RawMessage
+		if err := dec.Decode(&value); err != nil {
+			return err
+		}
+		if err := visit(inner, name, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasLoneSurrogate finds an escape in a valid JSON string that encoding/json would turn into U+FFFD.
+func hasLoneSurrogate(raw []byte) bool {
+	unitAt := func(i int) rune {
+		if !bytes.HasPrefix(raw[i:], []byte(`\u`)) {
+			return 0
+		}
+		n, _ := strconv.ParseUint(string(raw[i+2:i+6]), 16, 16) // the JSON is valid
+		return rune(n)
+	}
+	for i := 0; i < len(raw); i++ {
+		if raw[i] != '\\' {
+			continue
+		}
+		if first := unitAt(i); utf16.IsSurrogate(first) {
+			if i += 6; utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
+				return true
+			}
+		}
+		i++
+	}
+	return false
+}

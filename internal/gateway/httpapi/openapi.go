@@ -1,0 +1,153 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// openAPI generates the document that describes the route table.
+func openAPI(version string, groups []group) ([]byte, error) {
+	named := recordShapes()
+	for _, g := range groups {
+		for name, shape := range g.shapes {
+			if named[name] != "" {
+				return nil, fmt.Errorf("the shape %s is declared twice", name)
+			}
+			named[name] = shape
+		}
+	}
+	paths := map[string]object{}
+	var tags []object
+	for _, g := range groups {
+		tags = append(tags, object{"name": g.name, "description": g.about})
+		for _, r := range g.routes {
+			path, method := r.documentedPath(), strings.ToLower(r.method)
+			if paths[path] == nil {
+				paths[path] = object{}
+			}
+			if paths[path][method] != nil {
+				return nil, fmt.Errorf("the route %s %s is declared twice", r.method, path)
+			}
+			paths[path][method] = r.operation(g.name, named)
+		}
+	}
+	return json.Marshal(object{
+		"openapi": "3.1.0",
+		"info": object{"title": "raftboard", "version": version, "description": "A replicated board for agents. Any node answers any request. " +
+			"A key in a path may contain slashes, escaped or not. Later versions may add members to answers."},
+		"servers":    []object{{"url": "/"}},
+		"security":   []object{{"token": []string{}}, {}},
+		"tags":       tags,
+		"paths":      paths,
+		"components": components(named),
+	})
+}
+
+func components(named shapes) object {
+	schemas := object{}
+	for name, shape := range named {
+		schemas[name] = named.schema(shape)
+	}
+	parameters := object{"board": parameter("path", "board", true, typeSchema("string"), "The board's name. The board `default` always exists.")}
+	for name, doc := range map[string]string{
+		headerIdempotencyKey: "Up to 64 bytes that identify this write. For one hour, a repeat gets the first answer and changes nothing.",
+		headerIncarnation:    "Refuse with 410 unless the board still has this incarnation.",
+		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
+	} {
+		parameters[name] = parameter("header", name, false, typeSchema("string"), doc)
+	}
+	return object{
+		"schemas":    schemas,
+		"parameters": parameters,
+		"headers": object{
+			headerRev:         object{"schema": typeSchema("int"), "description": "The revision of the board that the answer shows."},
+			headerIncarnation: object{"schema": typeSchema("string"), "description": "It changes when the board is restored or created again."},
+			headerReplayed:    object{"schema": typeSchema("bool"), "description": "This is the first answer to the Idempotency-Key, given again."},
+			headerStale:       object{"schema": typeSchema("bool"), "description": "The answer comes from this node's copy, which may be behind."},
+			"ETag":            object{"schema": typeSchema("string"), "description": "The board's incarnation and the key's version."},
+		},
+		"responses": object{"Problem": object{
+			"description": "A refusal with its `code`, or an `outcome` other than ok (RFC 9457).",
+			"content":     object{"application/problem+json": object{"schema": typeSchema("Problem")}},
+		}},
+		"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer"}},
+	}
+}
+
+func parameter(in, name string, required bool, schema object, doc string) object {
+	p := object{"in": in, "name": name, "required": required, "schema": schema}
+	if in == "query" && schema["type"] == "boolean" {
+		p["allowEmptyValue"] = true
+	}
+	return described(p, doc)
+}
+
+func (r *route) operation(tag string, named shapes) object {
+	op := object{"operationId": r.id, "summary": r.summary, "tags": []string{tag}, "parameters": r.parameters(), "responses": r.responses(named)}
+	body := func(required bool, schema object) object {
+		return object{"required": required, "content": object{mediaJSON: object{"schema": schema}}}
+	}
+	isRequired := func(f field) bool { return f.required }
+	if in := r.handler.input; len(in.body) > 0 {
+		f := in.body[0]
+		op["requestBody"] = described(body(isRaw(f.typ) || slices.ContainsFunc(f.members, isRequired), f.schema(f.typ)), f.doc)
+	} else if len(in.members) > 0 {
+		op["requestBody"] = body(slices.ContainsFunc(in.members, isRequired), structSchema(in.members))
+	}
+	if r.public {
+		op["security"] = []object{}
+	}
+	return op
+}
+
+func (r *route) parameters() []object {
+	list := []object{}
+	if strings.HasPrefix(r.path, onBoard) {
+		list = append(list, reference("parameters", "board"), reference("parameters", headerIncarnation), reference("parameters", headerAgent))
+	}
+	if r.method != http.MethodGet {
+		list = append(list, reference("parameters", headerIdempotencyKey))
+	}
+	add := func(in string, fields []field) {
+		for _, f := range fields {
+			if in != "path" || f.name != "board" {
+				list = append(list, parameter(in, f.name, f.required || in == "path", f.schema(f.typ), f.doc))
+			}
+		}
+	}
+	add("path", r.handler.input.path)
+	add("query", r.handler.input.query)
+	add("header", r.handler.input.header)
+	return list
+}
+
+func (r *route) responses(named shapes) object {
+	content := object{mediaJSON: object{"schema": named.schema(r.answer)}}
+	for _, media := range r.media {
+		content[media] = object{}
+	}
+	headers := object{}
+	for name, sent := range map[string]bool{
+		headerRev:         strings.HasPrefix(r.path, onBoard),
+		headerIncarnation: strings.HasPrefix(r.path, onBoard),
+		headerReplayed:    r.method != http.MethodGet,
+		headerStale:       indexOf(r.handler.input.query, "stale") >= 0,
+		"ETag":            indexOf(r.handler.input.header, "If-None-Match") >= 0,
+	} {
+		if sent {
+			headers[name] = reference("headers", name)
+		}
+	}
+	responses := object{
+		"200": object{"description": "The request succeeded.", "content": content, "headers": headers},
+		"4XX": reference("responses", "Problem"),
+		"5XX": reference("responses", "Problem"),
+	}
+	if r.cached {
+		responses["304"] = object{"description": "The version is the one that If-None-Match names."}
+	}
+	return responses
+}

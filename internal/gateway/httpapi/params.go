@@ -1,0 +1,104 @@
+package httpapi
+
+import (
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+)
+
+// millis is a duration in a request. The decoder refuses one that time.Duration cannot hold.
+type millis uint64
+
+func (m millis) duration() time.Duration { return time.Duration(m) * time.Millisecond }
+
+// reading is embedded in the input of every read.
+type reading struct {
+	Stale   bool   `query:"stale" doc:"Answer from this node's copy, even without a majority. The answer has the header Raftboard-Stale."`
+	AtLeast uint64 `query:"at_least" doc:"Answer from this node's copy once it has reached this revision."`
+}
+
+// readOptions turns the parameters into options, and marks an answer that may be behind.
+func (q *request) readOptions(in reading) client.ReadOptions {
+	if !in.Stale && in.AtLeast == 0 {
+		return client.ReadOptions{}
+	}
+	q.w.Header().Set(headerStale, "true")
+	if in.AtLeast > 0 {
+		return client.ReadOptions{Consistency: client.AtLeast, AtLeast: in.AtLeast}
+	}
+	return client.ReadOptions{Consistency: client.Stale}
+}
+
+// readingPast is embedded instead of reading where the board can answer for an earlier revision.
+type readingPast struct {
+	reading
+	AtRev     uint64 `query:"at_rev" doc:"Read the board as it was right after this revision."`
+	Execution string `query:"execution" doc:"Read only what was written in this execution."`
+}
+
+func (q *request) pastOptions(in readingPast) client.ReadOptions {
+	opts := q.readOptions(in.reading)
+	opts.AtRev, opts.Execution = in.AtRev, in.Execution
+	return opts
+}
+
+// inLoop is embedded in the input of a route that can act within a loop.
+type inLoop struct {
+	Loop string `query:"loop" doc:"The loop to act in. Without it, the header Raftboard-Agent names the loop."`
+}
+
+// who describes the caller to package lease.
+func (q *request) who(in inLoop) lease.Caller {
+	who := lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Loop: in.Loop, Key: q.idempotencyKey}
+	if in.Loop == "" {
+		who.Agent = q.caller.Agent
+	}
+	return who
+}
+
+func (q *request) hasLoop(in inLoop) bool { return in.Loop != "" || q.caller.Agent != "" }
+
+func needsLoop() error {
+	return badRequest("loop", "send the header Raftboard-Agent with your name, or ?loop= with an id from POST /loops",
+		"this route needs to know which agent is calling")
+}
+
+// withLoop calls use with the loop that a request names by id or by Raftboard-Agent, and once more
+// if the agent's loop had ended. It refuses a request that names none.
+func (q *request) withLoop(in inLoop, use func(*client.Loop) error) error {
+	if !q.hasLoop(in) {
+		return needsLoop()
+	}
+	// The loop is attached to q.board, which holds the incarnation that the request demands.
+	return q.loops.With(q.r.Context(), q.who(in), func(l *client.Loop) error { return use(q.board.AttachLoop(l.ID())) })
+}
+
+// loop is withLoop for a handler that cannot run twice. An agent's name costs it a commit.
+func (q *request) loop(in inLoop) (*client.Loop, error) {
+	switch {
+	case in.Loop != "":
+		return q.board.AttachLoop(in.Loop), nil
+	case q.caller.Agent != "":
+		return lease.AgentLoop(q.r.Context(), q.board, q.caller.Agent)
+	}
+	return nil, needsLoop()
+}
+
+// do sends one command, within the request's loop if it names one.
+func (q *request) do(in inLoop, cmd *boardpb.Command) (*boardpb.Result, error) {
+	if !q.hasLoop(in) {
+		return q.board.Do(q.ctx, cmd)
+	}
+	return q.doInLoop(in, cmd)
+}
+
+// doInLoop sends one command that needs a loop.
+func (q *request) doInLoop(in inLoop, cmd *boardpb.Command) (res *boardpb.Result, err error) {
+	err = q.withLoop(in, func(l *client.Loop) (err error) {
+		res, err = l.Do(q.ctx, cmd)
+		return err
+	})
+	return res, err
+}

@@ -1,0 +1,162 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/caller"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/gateway/problem"
+	"raftboard/internal/jsonform"
+)
+
+const (
+	headerIdempotencyKey = "Idempotency-Key"
+	headerReplayed       = "Idempotent-Replayed"
+	headerAgent          = "Raftboard-Agent"
+	headerIncarnation    = "Raftboard-Incarnation"
+	headerRev            = "Raftboard-Rev"
+	headerStale          = "Raftboard-Stale"
+
+	mediaJSON = "application/json"
+)
+
+// errAnswered tells the frame that a handler has written its answer itself.
+var errAnswered = errors.New("the handler has answered")
+
+// A request is what a handler works with besides its input.
+type request struct {
+	// ctx carries the Idempotency-Key, so pass it to one write only. r.Context() is without it.
+	ctx            context.Context
+	idempotencyKey string // "" if the caller sent none
+	caller         *caller.Caller
+	board          *client.Board // of the path's {board}, if it has one
+	loops          *lease.Loops
+	w              http.ResponseWriter
+	r              *http.Request
+
+	endpoint *endpoint
+	segments []string
+}
+
+func (q *request) serve() {
+	var answer jsonform.Object
+	err := q.prepare()
+	if err == nil {
+		answer, err = q.endpoint.handler.serve(q)
+	}
+	switch {
+	case err == nil:
+		if answer.Get("replayed") == true {
+			q.w.Header().Set(headerReplayed, "true")
+		}
+		q.send(mediaJSON, append(jsonform.AppendJSON(make([]byte, 0, 256), answer, false), '\n'))
+	case !errors.Is(err, errAnswered):
+		q.sendProblem(err)
+	}
+}
+
+// prepare reads what all routes share.
+func (q *request) prepare() (err error) {
+	if q.endpoint.public {
+		return nil
+	}
+	q.caller = caller.From(q.ctx)
+	if name := q.pathValue("board"); name != "" {
+		incarnation, err := q.singleHeader(headerIncarnation)
+		if err = errors.Join(err, checkText("board", name)); err != nil {
+			return err
+		}
+		q.board = q.caller.Client.BoardOf(name, incarnation)
+	}
+	if q.endpoint.method != http.MethodGet {
+		if q.idempotencyKey, err = q.singleHeader(headerIdempotencyKey); q.idempotencyKey != "" {
+			q.ctx = client.WithIdempotencyKey(q.ctx, q.idempotencyKey)
+		}
+	}
+	return err
+}
+
+// singleHeader returns a header that may be absent, but neither empty nor repeated.
+func (q *request) singleHeader(name string) (string, error) {
+	switch values := q.r.Header.Values(name); {
+	case len(values) == 0:
+		return "", nil
+	case len(values) > 1 || values[0] == "":
+		return "", badRequest(name, "send it once and with a value, or leave it out", "the header %s is empty or repeated", name)
+	default:
+		return values[0], checkText(name, values[0])
+	}
+}
+
+// describeBoard sets the headers that say which state of the board the answer shows.
+func (q *request) describeBoard() {
+	if q.board != nil && q.board.Rev() > 0 {
+		q.w.Header().Set(headerRev, strconv.FormatUint(q.board.Rev(), 10))
+		q.w.Header().Set(headerIncarnation, q.board.Incarnation())
+	}
+}
+
+// send writes a 200.
+func (q *request) send(contentType string, body []byte) {
+	q.describeBoard()
+	q.w.Header().Set("Content-Type", contentType)
+	q.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	_, _ = q.w.Write(body) // a caller that has left cannot be told
+}
+
+// A statusError is a refusal whose HTTP status is not the usual one of its code.
+type statusError struct {
+	error
+	status int
+}
+
+func (e statusError) Unwrap() error { return e.error }
+
+func (q *request) sendProblem(err error) {
+	res := resultOf(err)
+	q.describeBoard()
+	if res.GetReplayed() {
+		q.w.Header().Set(headerReplayed, "true")
+	}
+	if e, ok := errors.AsType[statusError](err); ok {
+		problem.WriteStatus(q.w, e.status, res)
+		return
+	}
+	problem.Write(q.w, res)
+}
+
+func resultOf(err error) *boardpb.Result {
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		return e.Result
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrClosed) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN,
+			Message: "the node ended the request before it had an answer", Hint: "repeat it on another node"}
+	}
+	return &boardpb.Result{Code: boardpb.Code_CODE_INTERNAL, Message: err.Error(), Hint: "please report this as a bug"}
+}
+
+// badRequest refuses one field of a request.
+func badRequest(field, hint, format string, args ...any) error {
+	return refuse(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: fmt.Sprintf(format, args...), Hint: hint})
+}
+
+// refuse makes a problem of a Result. One with an outcome instead of a code gets 409.
+func refuse(res *boardpb.Result) error { return &client.Error{Result: res} }
+
+// written answers a write. Only the outcome ok is a 200, so that `curl -f` fails on a conflict.
+func written(res *boardpb.Result, err error) (jsonform.Object, error) {
+	if err != nil {
+		return nil, err
+	}
+	if res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+		return nil, refuse(res)
+	}
+	return jsonform.Result(res), nil
+}

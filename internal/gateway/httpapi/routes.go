@@ -1,0 +1,60 @@
+package httpapi
+
+import (
+	"reflect"
+
+	"raftboard/internal/jsonform"
+)
+
+// groups is the route table.
+func (a *api) groups() []group {
+	return []group{
+		a.indexRoutes(),
+	}
+}
+
+// onBoard begins the path of every route that concerns one board.
+const onBoard = "/v1/boards/{board}"
+
+// A group holds the routes of one subject, and the named shapes that it adds to the document.
+type group struct {
+	name   string
+	about  string
+	routes []route
+	shapes map[string]string
+}
+
+// A route is one operation. A GET route also answers HEAD, and every other one takes an
+// Idempotency-Key.
+type route struct {
+	method  string
+	path    string // {name} is one segment, and a final {name...} is the rest
+	id      string // the operationId
+	summary string
+	handler handler
+	answer  string // the shape of a 200; see shape.go
+
+	media  []string // further content types of a 200, which the handler writes itself
+	cached bool     // it may answer 304
+	public bool     // it needs no credential
+}
+
+// A handler is a route's function together with the description of its input.
+type handler struct {
+	input *input
+	serve func(*request) (jsonform.Object, error)
+}
+
+// handle makes a handler that decodes an In and passes it to fn. The object that fn returns is the
+// body of a 200, and its error becomes a problem. If fn has written the answer itself, it returns
+// errAnswered.
+func handle[In any](fn func(*request, *In) (jsonform.Object, error)) handler {
+	input := describeInput(reflect.TypeFor[In]())
+	return handler{input, func(q *request) (jsonform.Object, error) {
+		in := new(In)
+		if err := input.decode(q, reflect.ValueOf(in).Elem()); err != nil {
+			return nil, err
+		}
+		return fn(q, in)
+	}}
+}
