@@ -127,14 +127,24 @@ func (ls *lanes) retire() map[string][]string {
 	return byBoard
 }
 
+// ForgetLanes frees up to 256 lanes of a caller that numbers its own idempotency keys. A lane is named
+// by its key without the counter. None of its commands may still be on their way.
+func (c *Client) ForgetLanes(ctx context.Context, board string, lanes []string) (*boardpb.Result, error) {
+	op := &boardpb.ForgetLanes{Board: board, Lanes: lanes}
+	ans, err := c.do(ctx, &boardpb.Command{Op: &boardpb.Command_ForgetLanes{ForgetLanes: op}})
+	if err != nil {
+		return nil, err
+	}
+	return refusal(ans.result)
+}
+
 // forgetLanes frees this client's keys on the boards that asked for it.
 func (c *Client) forgetLanes() {
 	ctx, cancel := context.WithTimeout(c.ctx, forgetTimeout)
 	defer cancel()
 	for board, names := range c.lanes.retire() {
 		for part := range slices.Chunk(names, lanesPerCommand) {
-			op := &boardpb.ForgetLanes{Board: board, Lanes: part}
-			if _, err := c.do(ctx, &boardpb.Command{Op: &boardpb.Command_ForgetLanes{ForgetLanes: op}}); err != nil {
+			if _, err := c.ForgetLanes(ctx, board, part); err != nil {
 				return // the keys lapse within the hour
 			}
 		}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -48,9 +49,16 @@ func (l *Loop) WaitForNewsAfter(ctx context.Context, rev uint64, wait time.Durat
 func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	key, release := l.c.keyFor(ctx)
 	cmd.IdempotencyKey = key
-	ctx, cancel := context.WithTimeout(ctx, waitOf(cmd)+l.c.cfg.Timeout)
-	defer cancel()
-	ans, err := l.b.submit(ctx, cmd)
+	l.b.address(ctx, cmd)
+	until := time.Now().Add(waitOf(cmd))
+	// Every answer earns a new deadline, because the grace of an election may stretch the wait.
+	ask := func() (answer, error) {
+		ctx, cancel := context.WithTimeout(ctx, max(time.Until(until), 0)+l.c.cfg.Timeout)
+		defer cancel()
+		return l.b.resubmit(ctx, cmd)
+	}
+	ans, err := ask()
+	onBoard := err == nil
 	for n := 0; err == nil && ans.result.Outcome == boardpb.Outcome_OUTCOME_PENDING; n++ {
 		if time.Since(ans.sentAt) > time.Second {
 			n = 0
@@ -58,12 +66,15 @@ func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, e
 			err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, ctx.Err(), "it still waits on the board")
 			break
 		}
-		ans, err = l.b.resubmit(ctx, cmd)
+		ans, err = ask()
 	}
 	if err == nil && len(granted(cmd, ans.result)) > 0 && time.Since(ans.sentAt) > timeLeft(ans.result)/10 {
 		// The lease began somewhere within that time, and only the board knows where. The same
 		// command again answers what is left of it.
-		ans, err = l.b.resubmit(ctx, cmd)
+		ans, err = ask()
+	}
+	if onBoard && (errors.Is(err, ErrNotDone) || errors.Is(err, ErrLimitRequests)) {
+		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, errors.Unwrap(err), "it waited on the board, and then no node told what became of it")
 	}
 	if err != nil {
 		l.disowning.Add(1)

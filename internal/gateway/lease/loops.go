@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -27,13 +28,20 @@ const (
 type Caller struct {
 	Client *client.Client
 	Board  string
+	Bound  *client.Board // the request's own handle of Board, if it has one
 	Loop   string
 	Agent  string
-	Renew  bool   // using the agent's loop also renews its leases, at most once a second
-	Key    string // the idempotency key of a claim or of its end; one in the context is ignored
+	TTL    time.Duration // of the agent's loop if it has to be opened; 0: AgentTTL
+	Renew  bool          // using the agent's loop also renews its leases, at most once a second
+	Key    string        // the idempotency key of a claim or of its end; one in the context is ignored
 }
 
-func (c Caller) board() *client.Board { return c.Client.BoardOf(c.Board, "") }
+func (c Caller) board() *client.Board {
+	if c.Bound != nil {
+		return c.Bound
+	}
+	return c.Client.BoardOf(c.Board, "")
+}
 
 // Loops finds the loops of callers. It only saves commits, so any number of them may serve one
 // cluster. The zero value is ready for use.
@@ -82,10 +90,14 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 // AgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
 // commit, which Loops.With saves.
 func AgentLoop(ctx context.Context, b *client.Board, name string) (*client.Loop, error) {
+	return openAgentLoop(ctx, b, name, 0)
+}
+
+func openAgentLoop(ctx context.Context, b *client.Board, name string, ttl time.Duration) (*client.Loop, error) {
 	if name == "" {
 		return nil, badRequest("loop", "this call needs to know which agent makes it", "send the header Raftboard-Agent with a name that only this agent uses")
 	}
-	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: name, Label: name, TTL: AgentTTL, Manual: true})
+	loop, err := b.OpenLoop(ctx, client.LoopOptions{Nonce: name, Label: name, TTL: cmp.Or(ttl, AgentTTL), Manual: true})
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +119,7 @@ func (ls *Loops) With(ctx context.Context, who Caller, use func(*client.Loop) er
 			return err
 		}
 	}
-	loop, err := AgentLoop(ctx, who.board(), who.Agent)
+	loop, err := openAgentLoop(ctx, who.board(), who.Agent, who.TTL)
 	if err != nil {
 		return err
 	}
@@ -137,7 +149,7 @@ func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
 	loop := who.board().AttachLoop(id)
 	_, err := loop.Keepalive(ctx)
 	if err == nil && hasEnded(loop) { // another node may have opened its successor, which holds leases
-		if loop, err = AgentLoop(ctx, who.board(), who.Agent); err == nil {
+		if loop, err = openAgentLoop(ctx, who.board(), who.Agent, who.TTL); err == nil {
 			ls.update(who, func(c *cached) { c.agentLoop = loop.ID() })
 			_, err = loop.Keepalive(ctx)
 		}

@@ -48,9 +48,13 @@ func pause(ctx context.Context, d time.Duration) bool {
 // laneKey is a constant: the syntax of a numbered idempotency key.
 var laneKey = regexp.MustCompile(`^(lane:[0-9a-f]{24}):([0-9a-f]{12})$`)
 
-// nextKey derives the key for a request's next command, so that a retry walks through the same
-// answers. A lane leads to another lane, and so still takes constant room on the board.
-func nextKey(key string) string {
+// NextKey derives the key for a request's next command, so that a retry walks through the same
+// answers. A lane leads to another lane, and so still takes constant room on the board. No key
+// leads to no key.
+func NextKey(key string) string {
+	if key == "" {
+		return ""
+	}
 	if m := laneKey.FindStringSubmatch(key); m != nil {
 		return fmt.Sprintf("lane:%.12x:%s", sha256.Sum256([]byte(m[1])), m[2])
 	}
