@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -100,9 +101,7 @@ func saveMessages(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, 
 			return steps, count, nil
 		}
 		for _, row := range page.Rows {
-			o := messageObject(row)
-			o.AddSet("loop", row.Message.Loop)
-			o.Add("archived_by", page.Step.Digest)
+			o := jsonform.ArchivedMessage(row, page.Step.Digest)
 			if _, err := w.Write(append(render.AppendJSON(nil, o, true), '\n')); err != nil {
 				return nil, 0, err
 			}

@@ -14,11 +14,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
+	"raftboard/internal/jsonform"
 )
-
-// auditFile is where the audit goes unless another name is given.
-const auditFile = "blackboard-audit.jsonl"
 
 // auditCommands show what was done to phases, and the phases as one document.
 func (a *app) auditCommands() []*cobra.Command {
@@ -31,7 +28,7 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 	c := leaf(verb{use: "audit [PHASE]", short: "What was done to phases, or tried to: one record for every command, refused ones too",
 		long: "Reads by others have a record for each second and node, with their count. Refusals of one principal above ten a second are\n" +
 			"summed up. The newest are kept, as many as the board's setting max_audit says. With --to they are written as JSON\n" +
-			"lines, to " + auditFile + " if no name is given; a name follows =.",
+			"lines, to " + jsonform.AuditFile + " if no name is given; a name follows =.",
 		examples: [2]string{`raftboard phase audit research`, `raftboard phase audit --to=audit.jsonl`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -44,23 +41,24 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 			if to != "" {
 				return a.saveAudit(ctx, b, phase, after, to)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "nothing was done to a phase",
+			view := render.View{Table: &render.Table{Empty: "nothing was done to a phase",
 				Columns: render.Cols("NUMBER", "TIME", "AGENT", "OPERATION", "PHASE", "VERSION", "STATUS", "KEYS", "REASON", "+LOOP", "+REV")}}
+			var records []*boardpb.AuditRecord
 			oldest, err := a.eachAudit(ctx, b, phase, after, func(r *boardpb.AuditRecord) error {
-				view.Lines, view.Names = append(view.Lines, auditObject(r)), append(view.Names, num(r.GetNumber()))
-				view.Table.Row(num(r.GetNumber()), render.Time(r.GetWallMs()), r.GetAgent(), auditOperation(r), r.GetPhase(), auditVersions(r),
-					auditStatus(r), auditKeys(r), auditReason(r), r.GetLoop(), num(r.GetRev()))
+				records, view.Names = append(records, r), append(view.Names, num(r.GetNumber()))
+				view.Table.Row(num(r.GetNumber()), render.Time(r.GetWallMs()), r.GetAgent(), jsonform.AuditOperation(r), r.GetPhase(), auditVersions(r),
+					jsonform.AuditStatus(r), auditKeys(r), auditReason(r), r.GetLoop(), num(r.GetRev()))
 				return nil
 			})
 			if err != nil {
 				return err
 			}
-			view.Object = render.Obj("oldest", oldest, "records", view.Lines)
+			view.SetList(jsonform.Audit(oldest, records), "records")
 			return a.out.Print(view)
 		}})
 	c.Flags().Uint64Var(&after, "after", 0, "only records behind this number")
 	c.Flags().StringVar(&to, "to", "", "write them to this file")
-	c.Flags().Lookup("to").NoOptDefVal = auditFile
+	c.Flags().Lookup("to").NoOptDefVal = jsonform.AuditFile
 	return c
 }
 
@@ -94,7 +92,7 @@ func (a *app) saveAudit(ctx context.Context, b *client.Board, phase string, afte
 	err := newFile(to, "", func(w io.Writer) error {
 		_, err := a.eachAudit(ctx, b, phase, after, func(r *boardpb.AuditRecord) error {
 			n++
-			_, err := w.Write(append(render.AppendJSON(nil, auditObject(r), true), '\n'))
+			_, err := w.Write(append(render.AppendJSON(nil, jsonform.AuditRecord(r), true), '\n'))
 			return err
 		})
 		if err == nil && n == 0 && phase != "" { // --to FILE, without =, takes the file for a phase
@@ -106,14 +104,6 @@ func (a *app) saveAudit(ctx context.Context, b *client.Board, phase string, afte
 		return err
 	}
 	return a.out.Print(render.View{Object: render.Obj("file", to, "records", n), Names: []string{to}, Text: fmt.Sprintf("saved %s  %d records", to, n)})
-}
-
-func auditOperation(r *boardpb.AuditRecord) string {
-	return exitcode.EnumWord(r.GetOperation().String(), "AUDIT_OPERATION_")
-}
-
-func auditStatus(r *boardpb.AuditRecord) string {
-	return exitcode.EnumWord(r.GetStatus().String(), "AUDIT_STATUS_")
 }
 
 func auditVersions(r *boardpb.AuditRecord) string {
@@ -138,25 +128,6 @@ func auditReason(r *boardpb.AuditRecord) string {
 	return r.GetReason()
 }
 
-// auditObject has the members in the order of SPEC PH-17.
-func auditObject(r *boardpb.AuditRecord) render.Object {
-	o := render.Obj("timestamp", render.Time(r.GetWallMs()), "agent", r.GetAgent())
-	o.AddSet("acting_for", r.GetActingFor())
-	o.AddSet("loop", r.GetLoop())
-	o = append(o, render.Obj("phase", r.GetPhase(), "operation", auditOperation(r), "version_before", r.GetVersionBefore(),
-		"version_after", r.GetVersionAfter(), "keys_modified", append([]string{}, r.GetKeysModified()...))...)
-	o.AddSet("keys_omitted", uint64(r.GetKeysOmitted()))
-	o.Add("conflict_detected", r.GetConflictDetected())
-	o.AddSet("strategy", r.GetStrategy())
-	o.Add("status", auditStatus(r))
-	o.AddSet("reason", r.GetReason())
-	o.Add("rev", r.GetRev())
-	o.AddSet("execution", r.GetExecution())
-	o.AddSet("count", r.GetCount())
-	o.Add("number", r.GetNumber())
-	return o
-}
-
 func (a *app) phaseExportCommand() *cobra.Command {
 	var to string
 	var atRev uint64
@@ -170,9 +141,9 @@ func (a *app) phaseExportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			document, rev, err := a.phaseDocument(ctx, b, atRev)
+			document, rev, err := jsonform.PhaseDocument(ctx, b, a.readingAt(atRev), a.warnForgottenConflicts)
 			if err != nil {
-				return err
+				return refused(err)
 			}
 			write := func(w io.Writer) error {
 				var text bytes.Buffer
@@ -193,82 +164,4 @@ func (a *app) phaseExportCommand() *cobra.Command {
 	c.Flags().StringVar(&to, "to", "", "write it to this file instead of standard output")
 	a.atRevFlag(c, &atRev)
 	return c
-}
-
-// phaseDocument gathers the phases as they were right after one commit; 0 is the newest.
-func (a *app) phaseDocument(ctx context.Context, b *client.Board, atRev uint64) (o render.Object, rev uint64, err error) {
-	about, err := a.describe(ctx, b)
-	if err != nil {
-		return nil, 0, err
-	}
-	phases, conflicts := render.Object{}, []render.Object{}
-	for after := ""; ; {
-		got, at, err := b.PhasesWithData(ctx, after, 1000, a.readingAt(atRev))
-		if err != nil {
-			return nil, 0, refused(err)
-		}
-		for _, row := range got.GetPhases() {
-			phases.Add(row.GetPhase().GetId(), documentPhase(row))
-		}
-		atRev = at.Rev // of the next page, and of the conflicts
-		if after = got.GetNext(); after == "" {
-			break
-		}
-	}
-	for after := ""; ; {
-		got, _, err := b.PhaseConflicts(ctx, &wirepb.ConflictsQuery{Decided: true, Limit: 200, After: after}, a.readingAt(atRev))
-		if err != nil {
-			return nil, 0, refused(err)
-		}
-		for _, c := range got.GetConflicts() {
-			conflicts = append(conflicts, conflictObject(c))
-		}
-		if after = got.GetNext(); after == "" {
-			a.warnForgottenConflicts(got)
-			break
-		}
-	}
-	execution := a.execution
-	if execution == "" {
-		begun, _, err := b.Executions(ctx, a.readingAt(atRev))
-		if err != nil {
-			return nil, 0, refused(err)
-		}
-		for _, v := range begun {
-			execution = v.GetId()
-		}
-	}
-	return render.Obj("session_id", about.GetHead().GetIncarnation(), "created_at", render.Time(about.GetHead().GetCreatedWallMs()),
-		"board", a.g.board, "execution_id", execution, "rev", atRev, "phases", phases, "conflicts", conflicts,
-		"audit_log", auditFile), atRev, nil
-}
-
-// documentPhase is a phase in a document. Who holds the lock and until when are both null where
-// nobody does; data that the caller may not read is null, and there is none at version 0.
-func documentPhase(row *wirepb.PhaseAnswer) render.Object {
-	p := row.GetPhase()
-	var owner, lockedBy, lockedUntil, data any
-	if p.GetOwner() != "" {
-		owner = p.GetOwner()
-	}
-	if row.GetLockedBy() != "" {
-		lockedBy, lockedUntil = row.GetLockedBy(), render.Time(row.GetLockedUntilWallMs())
-	}
-	switch d := row.GetData(); {
-	case d != nil:
-		data = render.Raw(d.GetData())
-	case p.GetVersion() == 0:
-		data = render.Object{}
-	}
-	o := render.Obj("name", p.GetName(), "status", phaseStatus(p), "owner", owner, "version", p.GetVersion(), "data", data,
-		"locked_by", lockedBy, "locked_until", lockedUntil, "lock_generation", row.GetLockGeneration(),
-		"dependencies", append([]string{}, p.GetDependencies()...))
-	expected, inputs := render.Object{}, render.Object{}
-	for _, x := range p.GetExpected() {
-		expected.Add(x.GetKey(), x.GetType())
-	}
-	for _, in := range p.GetInputs() {
-		inputs.Add(in.GetPhase(), in.GetVersion())
-	}
-	return append(o, render.Obj("expected_data", expected, "strict", p.GetStrict(), "inputs", inputs, "stale_inputs", p.GetStaleInputs())...)
 }

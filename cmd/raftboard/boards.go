@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -17,7 +16,9 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/fsm/view"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -32,34 +33,26 @@ func (a *app) boardCommands() []*cobra.Command {
 
 // schemaFile is the written form of a board's namespaces and limits, in JSON or YAML.
 type schemaFile struct {
-	MaxValueBytes   uint64            `yaml:"max_value_bytes"`
-	MaxBoardBytes   uint64            `yaml:"max_board_bytes"`
-	HistoryVersions uint32            `yaml:"history_versions"`
-	MaxChanges      uint64            `yaml:"max_changes"`
-	MaxNotes        uint64            `yaml:"max_notes"`
-	MaxChangeAgeMS  int64             `yaml:"max_change_age_ms"`
-	MaxTombstones   uint32            `yaml:"max_tombstones"`
-	MaxAudit        uint32            `yaml:"max_audit"`
-	ConflictNames   uint32            `yaml:"conflict_names"`
-	LeaseStates     uint32            `yaml:"lease_states"`
-	Without         []string          `yaml:"without"`
-	Files           fileLimits        `yaml:",inline"`
-	Namespaces      []schemaNamespace `yaml:"namespaces"`
+	jsonform.Schema `yaml:",inline"`
+	FileRate        yaml.Node `yaml:"file_rate"`
 }
 
-type schemaNamespace struct {
-	Pattern       string `yaml:"pattern"`
-	Mode          string `yaml:"mode"`
-	Writer        string `yaml:"writer"`
-	Purpose       string `yaml:"purpose"`
-	LeaseMS       int64  `yaml:"lease_ms"`
-	MaxValueBytes uint64 `yaml:"max_value_bytes"`
-	MaxAttempts   uint32 `yaml:"max_attempts"`
-	Unique        bool   `yaml:"unique"`
-	OneLine       bool   `yaml:"one_line"`
-	KeepDone      uint32 `yaml:"keep_done"`
-	KeepDoneMS    int64  `yaml:"keep_done_ms"`
-	KeepResults   bool   `yaml:"keep_results"`
+// applyFileRate reads file_rate: a list of writes and seconds, or null for no limit.
+func (f *schemaFile) applyFileRate() error {
+	if f.FileRate.IsZero() {
+		return nil
+	}
+	if f.FileRate.Tag == "!!null" {
+		f.AnyFileRate = 1
+		return nil
+	}
+	var rate []uint32
+	if err := f.FileRate.Decode(&rate); err != nil || len(rate) != 2 || rate[0] == 0 || rate[1] == 0 || rate[1] > state.MaxFileWindowMs/1000 {
+		return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("file_rate (line %d) is a list of writes and seconds, at most %d, or null",
+			f.FileRate.Line, state.MaxFileWindowMs/1000), "file_rate: [60, 60]")
+	}
+	f.FileWrites, f.FileWindowMS = rate[0], rate[1]*1000
+	return nil
 }
 
 // readSchema reads the file of --schema. A member it does not know is an error with its line.
@@ -75,27 +68,15 @@ func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
 		return nil, refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("%s: %v", source, err),
 			"raftboard schema -o json shows the form")
 	}
-	files, err := f.Files.settings()
+	if err := f.applyFileRate(); err != nil {
+		return nil, err
+	}
+	if _, err := surfaces(f.Without); err != nil {
+		return nil, err
+	}
+	s, err := f.Settings()
 	if err != nil {
-		return nil, err
-	}
-	s := &boardpb.BoardSettings{MaxValueBytes: f.MaxValueBytes, MaxBoardBytes: f.MaxBoardBytes,
-		HistoryVersions: f.HistoryVersions, MaxChanges: f.MaxChanges, MaxNotes: f.MaxNotes, MaxChangeAgeMs: f.MaxChangeAgeMS,
-		MaxTombstones: f.MaxTombstones, MaxAudit: f.MaxAudit, ConflictNames: f.ConflictNames, LeaseStates: f.LeaseStates, Files: files}
-	if s.Without, err = surfaces(f.Without); err != nil {
-		return nil, err
-	}
-	for i, ns := range f.Namespaces {
-		mode, known := boardpb.Mode_value["MODE_"+strings.ToUpper(ns.Mode)]
-		if !known || mode == 0 {
-			return nil, refusal(boardpb.Code_CODE_BAD_REQUEST,
-				fmt.Sprintf("%s: namespaces/%d/mode is %q, not one of append, owned, leased, single, shared, once", source, i,
-					ns.Mode), "")
-		}
-		s.Namespaces = append(s.Namespaces, &boardpb.Namespace{Pattern: ns.Pattern, Mode: boardpb.Mode(mode), Writer: ns.Writer,
-			Purpose: ns.Purpose, LeaseMs: ns.LeaseMS, MaxValueBytes: ns.MaxValueBytes,
-			MaxAttempts: ns.MaxAttempts, Unique: ns.Unique, OneLine: ns.OneLine,
-			KeepDone: ns.KeepDone, KeepDoneMs: ns.KeepDoneMS, KeepResults: ns.KeepResults})
+		return nil, refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("%s: %v", source, err), "")
 	}
 	return s, nil
 }
@@ -150,22 +131,13 @@ func (a *app) boardListCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: boardTable(answer.GetBoards())}
+			view := render.View{Table: boardTable(answer.GetBoards())}
 			for _, b := range answer.GetBoards() {
-				view.Lines, view.Names = append(view.Lines, boardObject(b)), append(view.Names, b.GetName())
+				view.Names = append(view.Names, b.GetName())
 			}
-			view.Object = render.Obj("boards", view.Lines)
+			view.SetList(jsonform.Boards(answer.GetBoards()), "boards")
 			return a.out.Print(view)
 		}})
-}
-
-func boardObject(b *wirepb.BoardRow) render.Object {
-	o := render.Obj("board", b.GetName(), "rev", b.GetRev(), "keys", b.GetKeys(), "bytes", b.GetLiveBytes(), "oldest_rev", b.GetOldestRev())
-	o.AddSet("oldest_why", b.GetOldestWhy())
-	o.AddSet("incarnation", b.GetIncarnation())
-	o.AddSet("implicit", b.GetImplicit())
-	o.AddSet("closed_rev", b.GetClosedRev())
-	return o
 }
 
 func boardTable(rows []*wirepb.BoardRow) *render.Table {
@@ -209,15 +181,8 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 				return err
 			}
 			h := answer.GetHead()
-			settings := effective(h.GetSettings())
-			o := render.Obj("board", a.g.board, "rev", h.GetRev(), "incarnation", h.GetIncarnation(), "bytes", h.GetLiveBytes(),
-				"compacted_rev", h.GetCompactedRev(), "settings_version", h.GetSettingsVersion())
-			o.AddSet("execution", h.GetExecution())
-			o.AddSet("execution_rev", h.GetExecutionRev())
-			o.AddSet("closed_rev", h.GetClosedRev())
-			o.AddSet("created_at", render.Time(h.GetCreatedWallMs()))
-			o.AddSet("digest", fmt.Sprintf("%x", answer.GetDigest()))
-			o = append(o, settingsObject(settings, answer.GetCounts())...)
+			settings := jsonform.EffectiveSettings(h.GetSettings())
+			o := render.From(jsonform.Description(a.g.board, answer))
 			table := namespaceTable(settings, answer.GetCounts())
 			table.Title = fmt.Sprintf("BOARD %s   %s   rev %d   %s of %s   incarnation %s", a.g.board, stateWord(h.GetClosedRev()), h.GetRev(),
 				render.Bytes(h.GetLiveBytes()),
@@ -232,41 +197,6 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 	return c
 }
 
-func settingsObject(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) render.Object {
-	o := numbersObject(s)
-	list := []render.Object{}
-	for _, ns := range s.GetNamespaces() {
-		n := render.Obj("pattern", ns.GetPattern(), "mode", modeWord(ns.GetMode()))
-		n.AddSet("writer", ns.GetWriter())
-		n.AddSet("purpose", ns.GetPurpose())
-		n.AddSet("lease_ms", ns.GetLeaseMs())
-		n.AddSet("max_value_bytes", ns.GetMaxValueBytes())
-		n.AddSet("max_attempts", ns.GetMaxAttempts())
-		n.AddSet("keep_done", ns.GetKeepDone())
-		n.AddSet("keep_done_ms", ns.GetKeepDoneMs())
-		n.AddSet("keep_results", ns.GetKeepResults())
-		n.AddSet("unique", ns.GetUnique())
-		n.AddSet("one_line", ns.GetOneLine())
-		if c := countsOf(counts, ns.GetPattern()); c != nil {
-			n.Add("counts", countsObject(c)[1:])
-		}
-		list = append(list, n)
-	}
-	o.AddSet("members", s.GetFiles().GetMembers())
-	o.AddSet("without", surfaceWords(s.GetWithout()))
-	o.Add("namespaces", list)
-	return o
-}
-
-func countsOf(counts []*boardpb.NamespaceCounts, pattern string) *boardpb.NamespaceCounts {
-	for _, c := range counts {
-		if c.GetPattern() == pattern {
-			return c
-		}
-	}
-	return nil
-}
-
 func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) *render.Table {
 	t := &render.Table{Columns: render.Cols("NAMESPACE", "MODE", "WRITER", "LEASE", "+MAX VALUE", "ENTRIES", "PURPOSE")}
 	for _, ns := range s.GetNamespaces() {
@@ -277,9 +207,9 @@ func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts)
 				lease = render.Duration(ns.GetLeaseMs())
 			}
 		}
-		t.Row(ns.GetPattern(), modeWord(ns.GetMode()), ns.GetWriter(), lease, render.Bytes(cmp.Or(ns.GetMaxValueBytes(),
+		t.Row(ns.GetPattern(), jsonform.ModeWord(ns.GetMode()), ns.GetWriter(), lease, render.Bytes(cmp.Or(ns.GetMaxValueBytes(),
 			s.GetMaxValueBytes())),
-			num(countsOf(counts, ns.GetPattern()).GetEntries()), ns.GetPurpose())
+			num(jsonform.CountsOf(counts, ns.GetPattern()).GetEntries()), ns.GetPurpose())
 	}
 	return t
 }
@@ -310,12 +240,12 @@ func (a *app) schemaCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			s := effective(answer.GetHead().GetSettings())
+			s := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
 			var names []string
 			for _, ns := range s.GetNamespaces() {
 				names = append(names, ns.GetPattern())
 			}
-			return a.out.Print(render.View{Object: settingsObject(s, nil), Names: names, Table: namespaceTable(s,
+			return a.out.Print(render.View{Object: render.From(jsonform.Settings(s, nil)), Names: names, Table: namespaceTable(s,
 				answer.GetCounts())})
 		}})
 	c.Flags().BoolVar(&prompt, "prompt", false, "as text for the prompt of an agent, with the rules of reading and writing")
@@ -345,7 +275,7 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 	var schema string
 	c := leaf(verb{use: "settings [NAME=VALUE…]", short: "Show or change limits and namespaces of the board (operator)",
 		long: "Names: " + settingNames() + ". 0 is the default.\n" +
-			"without=files,phases leaves out what a board need not have: " + everySurface() + "; without= brings all back.\n" +
+			"without=files,phases leaves out what a board need not have: " + jsonform.EverySurface() + "; without= brings all back.\n" +
 			"keep_done, keep_done_ms, keep_results and max_attempts belong to leased namespaces: keep_done=1000 changes all of\n" +
 			"them, 'claims/*:keep_done=1000' one. With keep_done or keep_done_ms, older done items go with their results.\n" +
 			"--schema replaces namespaces and limits as a whole.",
@@ -364,9 +294,9 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			settings := effective(answer.GetHead().GetSettings())
+			settings := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
 			if schema == "" && len(args) == 0 {
-				return a.out.Print(render.View{Object: settingsObject(settings, nil), Text: settingsText(settings)})
+				return a.out.Print(render.View{Object: render.From(jsonform.Settings(settings, nil)), Text: settingsText(settings)})
 			}
 			if schema != "" {
 				if settings, err = a.readSchema(schema); err != nil {

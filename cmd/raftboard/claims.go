@@ -15,6 +15,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -98,8 +99,9 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	case pattern != "":
 		empty += "; --free and --done show the other items"
 	}
-	view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: empty,
+	view := render.View{Table: &render.Table{Empty: empty,
 		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
+	var rows []*wirepb.LeaseRow
 	rev, more := uint64(0), false
 	me := ""
 	if f.mine {
@@ -110,18 +112,18 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	}
 	for _, q := range f.queries(pattern, me) {
 		for q.After = ""; !more; {
-			q.Limit = min(f.limit-uint32(len(view.Lines)), 999) + 1 // one beyond the limit shows whether there are more
+			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
 			answer, read, err := b.Leases(ctx, q, a.reading())
 			if err != nil {
 				return refused(err)
 			}
 			rev = max(rev, read.Rev)
 			for _, row := range answer.GetLeases() {
-				if more = len(view.Lines) == int(f.limit); more {
+				if more = len(rows) == int(f.limit); more {
 					a.warn("more leases: a larger --limit shows them")
 					break
 				}
-				view.Lines = append(view.Lines, leaseObject(row))
+				rows = append(rows, row)
 				view.Names = append(view.Names, row.GetLease().GetKey())
 				view.Table.Rows = append(view.Table.Rows, claimRow(row, read.TMs))
 			}
@@ -130,8 +132,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			}
 		}
 	}
-	view.Object = render.Obj("rev", rev, "claims", view.Lines)
-	view.Object.AddSet("has_more", more)
+	view.SetList(jsonform.Claims(rev, rows, more), "claims")
 	if f.watch && !a.out.Machine() && a.stdoutTerminal {
 		fmt.Fprint(a.stdout, "\x1b[H\x1b[2J") // a screen of its own each second
 	}
@@ -141,7 +142,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 // claimRow is a lease as people see it. Red says what the word says.
 func claimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	l := row.GetLease()
-	word, left, note := render.Cell{Text: leaseWord(l)}, render.Cell{}, ""
+	word, left, note := render.Cell{Text: jsonform.LeaseWord(l)}, render.Cell{}, ""
 	holder, loop, age := l.GetOwner(), l.GetLoop(), int64(0)
 	switch word.Text {
 	case "held":

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"raftboard/internal/jsonform"
 )
 
 // leaves lists every command that does something.
@@ -272,7 +274,7 @@ func TestEveryMemberOfATxnIsSent(t *testing.T) {
 		if err := json.Unmarshal([]byte("{"+members+"}"), &given); err != nil {
 			t.Fatal(err)
 		}
-		txn, err := parseTxn([]byte(`{"ops":[{"` + name + `":{` + members + `}}]}`))
+		txn, err := jsonform.ParseTxn([]byte(`{"ops":[{"` + name + `":{` + members + `}}]}`))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue

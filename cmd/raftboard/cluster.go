@@ -11,6 +11,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -65,7 +66,7 @@ func (a *app) status(ctx context.Context, f statusFlags) error {
 	for _, n := range s.GetNodes() {
 		names = append(names, n.GetName())
 	}
-	if err := a.out.Print(render.View{Object: statusObject(s), Names: names, Table: table}); err != nil {
+	if err := a.out.Print(render.View{Object: render.From(jsonform.Status(s)), Names: names, Table: table}); err != nil {
 		return err
 	}
 	if !a.out.Machine() {
@@ -184,57 +185,6 @@ func (a *app) stuckHolds(ctx context.Context) {
 		a.warn("warning: the lease of %s ran out and nobody has claimed it since (generation %d)",
 			row.GetLease().GetKey(), row.GetLease().GetGeneration())
 	}
-}
-
-func nodeObject(n *wirepb.NodeState) render.Object {
-	o := render.Obj("name", n.GetName(), "id", n.GetId(), "role", n.GetRole(), "suffrage", n.GetSuffrage(), "ready",
-		n.GetReady(),
-		"grpc_addr", n.GetGrpcAddr(), "raft_addr", n.GetRaftAddr(), "version", n.GetVersion(), "term", n.GetTerm(),
-		"applied", n.GetApplied(), "commit", n.GetCommit(), "first_log", n.GetFirstLog(), "last_log", n.GetLastLog(),
-		"snapshot_index", n.GetSnapshotIndex(), "last_contact_ms", n.GetLastContactMs(), "state_bytes", n.GetStateBytes(),
-		"log_bytes", n.GetLogBytes(), "disk_free_bytes", n.GetDiskFreeBytes(), "oldest_log_ms", n.GetOldestLogMs(),
-		"last_restore_ms", n.GetLastRestoreMs(), "slowest_store_ms", n.GetSlowestStoreMs(),
-		"snapshots_sent", n.GetSnapshotsSent(), "uptime_ms", n.GetUptimeMs(),
-		"watchers", n.GetWatchers(), "sessions", n.GetSessions(), "admission_refused", n.GetAdmissionRefused())
-	if len(n.GetDigest()) > 0 {
-		o.Add("digest", fmt.Sprintf("%x", n.GetDigest()))
-		o.Add("digest_index", n.GetDigestIndex())
-	}
-	o.AddSet("note", n.GetNote())
-	return o
-}
-
-func statusObject(s *wirepb.StatusResponse) render.Object {
-	nodes, boards, terms := []render.Object{}, []render.Object{}, []render.Object{}
-	allowed := allowedLevels(s)
-	for _, n := range s.GetNodes() {
-		o := nodeObject(n)
-		if level, recorded := allowed[n.GetId()]; recorded {
-			o.Add("max_level", level)
-		}
-		nodes = append(nodes, o)
-	}
-	for _, b := range s.GetBoards() {
-		boards = append(boards, boardObject(b))
-	}
-	for _, l := range s.GetCluster().GetLeaderships() {
-		terms = append(terms, render.Obj("term", l.GetTerm(), "node_id", l.GetNodeId(), "time", render.Time(l.GetWallMs()),
-			"resumed", l.GetResumed()))
-	}
-	o := render.Obj("cluster_id", s.GetClusterId(), "cluster_name", s.GetClusterName(), "health", s.GetHealth(),
-		"voters", s.GetVoters(), "can_lose", s.GetCanLose(), "term", s.GetLeader().GetTerm())
-	if l := s.GetLeader(); l.GetNodeId() != "" {
-		o.Add("leader", render.Obj("node_id", l.GetNodeId(), "name", l.GetName(), "grpc_addr", l.GetGrpcAddr()))
-	}
-	o.Add("grace_ms", s.GetCluster().GetGraceMs())
-	o.Add("level", s.GetCluster().GetLevel())
-	limited, unreachable := levelHolders(s)
-	o.Add("level_held_by", append(append([]string{}, limited...), unreachable...))
-	o.Add("nodes", nodes)
-	o.Add("boards", boards)
-	o.Add("leaderships", terms)
-	o.Add("warnings", append([]string{}, s.GetWarnings()...))
-	return o
 }
 
 // nodeTable is one row a node. ADDRESS is what --endpoints takes. LAG counts the entries a node has not applied of those the furthest one has.

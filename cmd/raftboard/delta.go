@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -73,8 +74,7 @@ func (a *app) deltaCommand() *cobra.Command {
 					Msg: exitcode.EnumWord(why.String(), "REINITIALIZE_") + ": no delta can be given"}
 			}
 			view := saidView(got.GetRows(), got.GetText(), "nothing new was said")
-			view.Object = render.Obj("rev", read.Rev, "messages", view.Lines, "token", got.GetToken(), "more", got.GetMore())
-			view.Object.AddSet("text", got.GetText())
+			view.SetList(jsonform.Delta(read.Rev, got), "messages")
 			if err := a.out.Print(view); err != nil {
 				return err
 			}
@@ -166,7 +166,7 @@ func (a *app) printState(ctx context.Context, b *client.Board) error {
 		return refused(err)
 	}
 	text := client.FormatWatermarks(all)
-	view := render.View{Text: string(text), Object: render.Obj("rev", read.Rev, "state", render.Raw(text))}
+	view := render.View{Text: string(text), Object: render.From(jsonform.Watermarks(read.Rev, all))}
 	for _, w := range all {
 		view.Names = append(view.Names, strings.TrimSuffix(fmt.Sprintf("%s/%d", w.GetDesk(), w.GetThread()), "/0"))
 	}

@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -66,9 +67,7 @@ func (a *app) planDigest(ctx context.Context, q *wirepb.PlanQuery) error {
 		return refused(err)
 	}
 	hash := hex.EncodeToString(plan.GetSourceHash())
-	view := render.View{Text: plan.GetText(), Object: render.Obj("rev", read.Rev, "due", plan.GetDue(), "from", plan.GetFrom(), "through", plan.GetThrough(),
-		"rows", plan.GetRows(), "hash", hash)}
-	view.Object.AddSet("text", plan.GetText())
+	view := render.View{Text: plan.GetText(), Object: render.From(jsonform.DigestPlan(read.Rev, plan))}
 	if plan.GetText() == "" {
 		view.Table = &render.Table{Columns: render.Cols("DUE", "FROM", "THROUGH", "MESSAGES", "HASH"), Empty: "there is nothing to sum up: the newest 30 messages stay as they are"}
 		if plan.GetRows() > 0 {
@@ -104,20 +103,14 @@ func (a *app) resolveCommand() *cobra.Command {
 				return refused(err)
 			}
 			meaning := exitcode.EnumWord(got.GetMeaning().String(), "MEANING_")
-			view := render.View{Text: meaning, Object: render.Obj("rev", read.Rev, "meaning", meaning)}
-			view.Object.AddSet("by", got.GetBy())
+			view := render.View{Text: meaning, Object: render.From(jsonform.Citation(read.Rev, got))}
 			if got.GetBy() > 0 {
 				view.Text += fmt.Sprintf(" by msg:%d", got.GetBy())
 			}
-			view.Object.AddSet("archived", got.GetArchived())
 			if got.GetArchived() {
 				view.Text += " (archived)"
 			}
-			if kind := got.GetKind(); kind != boardpb.MessageKind_MESSAGE_KIND_UNSPECIFIED {
-				view.Object.Add("kind", exitcode.EnumWord(kind.String(), "MESSAGE_KIND_"))
-			}
 			if row := got.GetRow(); row != nil {
-				view.Object.Add("message", messageObject(row))
 				view.Text += "\n" + row.GetMessage().GetContent()
 			}
 			return a.out.Print(view)

@@ -10,6 +10,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -49,10 +50,7 @@ func (a *app) phaseDetectCommand() *cobra.Command {
 			default:
 				text += ": nobody changed it since; write"
 			}
-			return a.out.Print(render.View{Text: text, Names: []string{d.GetSuggested()}, Object: render.Obj("rev", at.Rev, "phase", args[0],
-				"conflict", d.GetConflict(), "version_read", d.GetVersionRead(), "version_current", d.GetVersionCurrent(),
-				"modified_by", d.GetModifiedBy(), "theirs", append([]string{}, d.GetTheirs()...), "overlap", append([]string{}, d.GetOverlap()...),
-				"mergeable", d.GetMergeable(), "suggested", d.GetSuggested(), "not_ready", d.GetNotReady())})
+			return a.out.Print(render.View{Text: text, Names: []string{d.GetSuggested()}, Object: render.From(jsonform.Detected(at.Rev, args[0], d))})
 		}})
 	c.Flags().Uint64Var(&read, "read", 0, "the version you read")
 	c.Flags().StringSliceVar(&keys, "keys", nil, "the keys you would change (default: any)")
@@ -80,14 +78,14 @@ func (a *app) phaseResolveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			number, known := boardpb.PhaseStrategy_value["PHASE_STRATEGY_"+strings.ToUpper(strategy)]
-			if !known || number == 0 {
+			chosen, known := jsonform.ParseStrategy(strategy)
+			if !known {
 				return exitcode.Usagef("--strategy escalate", "--strategy %q is none of merge, local, remote, escalate", strategy)
 			}
 			if c.Flags().Changed("read") {
 				op.VersionRead = &read
 			}
-			op.Phase, op.Local, op.Strategy = args[0], local, boardpb.PhaseStrategy(number)
+			op.Phase, op.Local, op.Strategy = args[0], local, chosen
 			err = a.phase(ctx, "resolved "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseResolve{PhaseResolve: op}})
 			var told *exitcode.Refused
 			if errors.As(err, &told) && told.Result.GetOutcome() == boardpb.Outcome_OUTCOME_ESCALATED && strategy == "escalate" {
@@ -119,14 +117,14 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 			if len(args) == 1 {
 				q.Phase = args[0]
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no conflict waits for a supervisor",
+			view := render.View{Table: &render.Table{Empty: "no conflict waits for a supervisor",
 				Columns: render.Cols("CONFLICT", "PHASE", "SINCE", "RAISED BY", "KEYS", "DECIDED", "+LOCAL", "+CURRENT")}}
 			got, at, err := b.PhaseConflicts(ctx, q, a.readingAt(atRev))
 			if err != nil {
 				return refused(err)
 			}
 			for _, one := range got.GetConflicts() {
-				view.Lines, view.Names = append(view.Lines, conflictObject(one)), append(view.Names, one.GetId())
+				view.Names = append(view.Names, one.GetId())
 				decided := ""
 				if one.GetResolution() != "" {
 					decided = one.GetResolution() + " by " + one.GetResolvedBy()
@@ -134,11 +132,9 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 				view.Table.Row(one.GetId(), one.GetPhase(), render.Time(one.GetWallMs()), one.GetRaisedBy(), strings.Join(one.GetOverlap(), " "),
 					decided, string(one.GetLocal()), string(one.GetCurrent()))
 			}
-			view.Object = render.Obj("rev", at.Rev, "conflicts", view.Lines)
-			view.Object.AddSet("forgotten_rev", got.GetForgottenRev())
+			view.SetList(jsonform.Conflicts(at.Rev, got), "conflicts")
 			a.warnForgottenConflicts(got)
 			if got.GetNext() != "" {
-				view.Object.Add("next", got.GetNext())
 				a.warn("more conflicts: --after %s, or a larger --limit", got.GetNext())
 			}
 			return a.out.Print(view)
@@ -148,21 +144,6 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 	c.Flags().StringVar(&q.After, "after", "", "continue behind this conflict")
 	c.Flags().Uint32Var(&q.Limit, "limit", 50, "at most this many, at most 200")
 	return c
-}
-
-func conflictObject(c *boardpb.PhaseConflict) render.Object {
-	o := render.Obj("id", c.GetId(), "phase", c.GetPhase(), "base_version", c.GetBaseVersion(), "current_version", c.GetCurrentVersion(),
-		"overlap", append([]string{}, c.GetOverlap()...))
-	if len(c.GetLocal()) > 0 { // left out for who may not read the phase
-		o.Add("local", render.Raw(c.GetLocal()))
-		o.Add("current", render.Raw(c.GetCurrent()))
-	}
-	o.Add("raised_by", c.GetRaisedBy())
-	o.Add("time", render.Time(c.GetWallMs()))
-	o.AddSet("resolution", c.GetResolution())
-	o.AddSet("resolved_by", c.GetResolvedBy())
-	o.AddSet("resolved_version", c.GetResolvedVersion())
-	return o
 }
 
 func (a *app) phaseSettleCommand() *cobra.Command {

@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 type dumpFlags struct {
@@ -48,7 +49,7 @@ func (a *app) dumpCommand() *cobra.Command {
 
 // dump streams page by page: a board may be larger than memory should hold. Only -o json needs the whole.
 func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
-	d := &dumper{a: a, f: f, whole: render.Obj("board", a.g.board)}
+	d := &dumper{a: a, f: f}
 	for after := ""; ; {
 		answer, read, err := b.Dump(ctx, f.namespace, 200, after, a.readingAt(f.atRev))
 		if err != nil {
@@ -81,9 +82,8 @@ type dumper struct {
 	a       *app
 	f       dumpFlags
 	rev     uint64
-	whole   render.Object
-	entries []render.Object
-	leases  []render.Object
+	entries []jsonform.Object
+	leases  []jsonform.Object
 	rows    [][]render.Cell // of the page
 	count   int
 	last    string // the key whose history was shown: an append key has an entry for each of its items
@@ -125,7 +125,7 @@ func (d *dumper) entry(ctx context.Context, b *client.Board, e *boardpb.Entry) e
 func (d *dumper) version(e *boardpb.Entry) error {
 	d.count++
 	if d.collects() {
-		d.entries = append(d.entries, entryObject(e, true))
+		d.entries = append(d.entries, jsonform.Entry(e, true))
 		return nil
 	}
 	if d.f.markdown {
@@ -139,7 +139,7 @@ func (d *dumper) version(e *boardpb.Entry) error {
 			{Text: e.GetAuthor()}, {Text: string(e.GetValue())}})
 		return nil
 	}
-	return d.a.out.Stream(append(render.Obj("type", "entry"), entryObject(e, true)...), e.GetKey(), nil, nil)
+	return d.a.out.Stream(append(render.Obj("type", "entry"), render.From(jsonform.Entry(e, true))...), e.GetKey(), nil, nil)
 }
 
 // flush draws the rows of a page together, so that they stand in columns.
@@ -153,7 +153,7 @@ func (d *dumper) flush() error {
 }
 
 func (d *dumper) lease(l *boardpb.Lease, now int64) error {
-	o := leaseObject(leaseAt(l, now))
+	o := jsonform.Lease(jsonform.LeaseAt(l, now))
 	if d.collects() {
 		d.leases = append(d.leases, o)
 		return nil
@@ -161,15 +161,12 @@ func (d *dumper) lease(l *boardpb.Lease, now int64) error {
 	if d.a.out.Form != render.FormLines && d.a.out.Form != render.FormTemplate {
 		return nil // people read claims
 	}
-	return d.a.out.Stream(append(render.Obj("type", "lease"), o...), l.GetKey(), nil, nil)
+	return d.a.out.Stream(append(render.Obj("type", "lease"), render.From(o)...), l.GetKey(), nil, nil)
 }
 
 func (d *dumper) end() error {
 	if d.collects() {
-		d.whole.Add("rev", d.rev)
-		d.whole.Add("entries", append([]render.Object{}, d.entries...))
-		d.whole.Add("leases", append([]render.Object{}, d.leases...))
-		return d.a.out.Print(render.View{Object: d.whole})
+		return d.a.out.Print(render.View{Object: render.From(jsonform.Dump(d.a.g.board, d.rev, d.entries, d.leases))})
 	}
 	if d.count == 0 && !d.a.out.Machine() {
 		d.a.warn("the board %s holds no entries (rev %d)", d.a.g.board, d.rev)

@@ -7,6 +7,7 @@ import (
 
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 func (a *app) executionCommand() *cobra.Command {
@@ -48,7 +49,7 @@ func (a *app) executionListCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no execution was begun",
+			view := render.View{Table: &render.Table{Empty: "no execution was begun",
 				Columns: render.Cols("EXECUTION", "BEGAN", "REV", "BY", "PHASES")}}
 			for _, v := range rows {
 				phases := "go on"
@@ -56,17 +57,14 @@ func (a *app) executionListCommand() *cobra.Command {
 					phases = "fresh"
 				}
 				view.Names = append(view.Names, v.GetId())
-				view.Lines = append(view.Lines, render.Obj("execution", v.GetId(), "time", render.Time(v.GetWallMs()), "rev", v.GetRev(),
-					"author", v.GetAuthor(), "fresh_phases", v.GetFreshPhases()))
 				view.Table.Row(v.GetId(), render.Time(v.GetWallMs()), num(v.GetRev()), v.GetAuthor(), phases)
 			}
-			view.Object = render.Obj("rev", at.Rev, "executions", view.Lines)
 			about, err := a.describe(ctx, b)
 			if err != nil {
 				return err
 			}
+			view.SetList(jsonform.Executions(at.Rev, rows, about.GetHead().GetForgottenExecutionsRev()), "executions")
 			if rev := about.GetHead().GetForgottenExecutionsRev(); rev > 0 {
-				view.Object.Add("forgotten_rev", rev)
 				a.warn("executions that began before rev %d are no longer listed; --execution ID still reads what is kept of them", rev)
 			}
 			return a.out.Print(view)

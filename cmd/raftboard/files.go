@@ -8,10 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -249,40 +247,6 @@ func (a *app) filesInstructionsCommand() *cobra.Command {
 		}})
 }
 
-// fileObject is what an answer says of files.
-func fileObject(r *boardpb.Result) render.Object {
-	f := r.GetFile()
-	if f == nil {
-		return nil
-	}
-	var o render.Object
-	o.AddSet("path", f.GetPath())
-	o.AddSet("deleted", f.GetDeleted())
-	o.AddSet("changed", f.GetChanged())
-	o.AddSet("more", f.GetMore())
-	o.AddSet("from_line", f.GetFromLine())
-	o.AddSet("lines", f.GetLines())
-	o.AddSet("text", string(r.GetValue()))
-	rows := []render.Object{}
-	for _, row := range f.GetRows() {
-		rows = append(rows, render.Obj("id", row.GetId(), "path", row.GetPath(), "version", row.GetVersion(), "author", row.GetAuthor()))
-	}
-	if f.GetNotice() {
-		o.Add("notice", f.GetText())
-	}
-	if f.GetMember() != "" {
-		o.Add("instructions", f.GetText())
-	}
-	if !f.GetNotice() {
-		o.AddSet("files", rows)
-	}
-	if s := f.GetStatus(); s != nil {
-		o.Add("unseen", s.GetChanged())
-		o.AddSet("unseen_ids", s.GetIds())
-	}
-	return o
-}
-
 // lastLine is what ends every answer about files, a refusal too.
 func lastLine(err error) string {
 	var e *exitcode.Refused
@@ -309,38 +273,4 @@ func fileHint(r *boardpb.Result, id string) string {
 		return notFoundHint(r)
 	}
 	return ""
-}
-
-// fileLimits are the limits of shared files in the written form of a board's settings. A rate is a
-// list of two, writes and seconds, or null: members write as often as they like.
-type fileLimits struct {
-	MaxFiles      uint32    `yaml:"max_files"`
-	MaxFileBytes  uint32    `yaml:"max_file_bytes"`
-	MaxFileLines  uint32    `yaml:"max_file_lines"`
-	MaxFilesBytes uint32    `yaml:"max_files_bytes"`
-	FileWrites    uint32    `yaml:"file_writes"`
-	FileWindowMS  uint32    `yaml:"file_window_ms"`
-	MaxFileWaitMS uint32    `yaml:"max_file_wait_ms"`
-	AnyFileRate   uint32    `yaml:"any_file_rate"`
-	FileRate      yaml.Node `yaml:"file_rate"`
-	Members       []string  `yaml:"members"`
-}
-
-func (f *fileLimits) settings() (*boardpb.FileSettings, error) {
-	s := &boardpb.FileSettings{MaxFiles: f.MaxFiles, MaxFileBytes: f.MaxFileBytes, MaxFileLines: f.MaxFileLines, MaxBytes: f.MaxFilesBytes,
-		Writes: f.FileWrites, WindowMs: f.FileWindowMS, MaxWaitMs: f.MaxFileWaitMS, AnyRate: f.AnyFileRate == 1, Members: f.Members}
-	if f.FileRate.IsZero() {
-		return s, nil
-	}
-	if f.FileRate.Tag == "!!null" {
-		s.AnyRate = true
-		return s, nil
-	}
-	var rate []uint32
-	if err := f.FileRate.Decode(&rate); err != nil || len(rate) != 2 || rate[0] == 0 || rate[1] == 0 || rate[1] > state.MaxFileWindowMs/1000 {
-		return nil, refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("file_rate (line %d) is a list of writes and seconds, at most %d, or null",
-			f.FileRate.Line, state.MaxFileWindowMs/1000), "file_rate: [60, 60]")
-	}
-	s.Writes, s.WindowMs = rate[0], rate[1]*1000
-	return s, nil
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -110,78 +108,4 @@ func badText(raw []byte) int {
 // refusal is one this program decides, in the form the board would give it.
 func refusal(code boardpb.Code, message, hint string) error {
 	return &exitcode.Refused{Result: &boardpb.Result{Code: code, Message: message, Hint: hint}}
-}
-
-// txnForm is the hint for a txn with members that are not known, or of another type.
-const txnForm = "raftboard txn --help lists the operations and their members"
-
-// decodeStrict reads one JSON document into v: unknown or repeated members, and anything behind it, are refused.
-func decodeStrict(raw []byte, v any) error {
-	if err := noRepeats(raw); err != nil {
-		return err
-	}
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(v); err != nil {
-		return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input: %v (near byte %d)", err, dec.InputOffset()), txnForm)
-	}
-	if _, err := dec.Token(); err != io.EOF {
-		return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input goes on after its end at byte %d",
-			dec.InputOffset()), "")
-	}
-	return nil
-}
-
-// maxDepth is that of a value on the board plus what a txn wraps around it.
-const maxDepth = 64 + 8
-
-// noRepeats walks the tokens and refuses a member name that occurs twice in one object, and great depth.
-func noRepeats(raw []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	dec.UseNumber()
-	type level struct {
-		names map[string]bool // nil: an array
-		name  bool            // the next token of an object is a name
-	}
-	var stack []level
-	for {
-		token, err := dec.Token()
-		if err == io.EOF && len(stack) == 0 {
-			return nil
-		}
-		if err == io.EOF {
-			return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input ends at byte %d, with %d { or [ still open", len(raw), len(stack)), "")
-		}
-		if err != nil {
-			return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input is not JSON: %v (near byte %d)", err,
-				dec.InputOffset()), "")
-		}
-		top := len(stack) - 1
-		if s, is := token.(string); is && top >= 0 && stack[top].names != nil && stack[top].name {
-			if stack[top].names[s] {
-				return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the member %q occurs twice (near byte %d)", s,
-					dec.InputOffset()), "")
-			}
-			stack[top].names[s], stack[top].name = true, false
-			continue
-		}
-		switch token {
-		case json.Delim('{'):
-			stack = append(stack, level{names: map[string]bool{}, name: true})
-		case json.Delim('['):
-			stack = append(stack, level{})
-		case json.Delim('}'), json.Delim(']'):
-			stack = stack[:top]
-			if top > 0 {
-				stack[top-1].name = true
-			}
-		default:
-			if top >= 0 {
-				stack[top].name = true
-			}
-		}
-		if len(stack) > maxDepth {
-			return refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the input is nested deeper than %d levels", maxDepth), "flatten the value, or store it as a JSON string")
-		}
-	}
 }

@@ -8,46 +8,14 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
-
-// allowedLevels is the highest feature level that each member has reported, by node id.
-func allowedLevels(s *wirepb.StatusResponse) map[string]uint32 {
-	levels := map[string]uint32{}
-	for _, rec := range s.GetCluster().GetNodes() {
-		if !rec.GetRemoved() {
-			levels[rec.GetId()] = rec.GetMaxLevel()
-		}
-	}
-	return levels
-}
-
-// levelHolders names the members that keep the feature level from rising: those that allow no higher
-// level, and those that do but are unreachable. Nobody holds back the highest level that is known.
-func levelHolders(s *wirepb.StatusResponse) (limited, unreachable []string) {
-	level, highest := s.GetCluster().GetLevel(), uint32(fsm.MaxLevel)
-	allowed := allowedLevels(s)
-	for _, l := range allowed {
-		highest = max(highest, l)
-	}
-	if level >= highest {
-		return nil, nil
-	}
-	for _, n := range s.GetNodes() {
-		switch l, recorded := allowed[n.GetId()]; {
-		case recorded && l <= level:
-			limited = append(limited, n.GetName())
-		case n.GetRole() == "unreachable":
-			unreachable = append(unreachable, n.GetName())
-		}
-	}
-	return limited, unreachable
-}
 
 // levelLine is the line of status that shows the feature level.
 func levelLine(s *wirepb.StatusResponse) string {
 	line := fmt.Sprintf("FEATURE LEVEL %d", s.GetCluster().GetLevel())
-	limited, unreachable := levelHolders(s)
+	limited, unreachable := jsonform.LevelHolders(s)
 	if len(limited) > 0 {
 		line += "   held by " + strings.Join(limited, ", ") + " (an older binary, or --max-feature-level)"
 	}

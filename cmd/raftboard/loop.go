@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
 )
 
 // Bounds of the loop a one-shot command opens for itself.
@@ -97,7 +98,7 @@ func (a *app) loopOpenCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			o := render.Obj("outcome", "ok", "loop", l.ID(), "loop_ttl_ms", l.TTL().Milliseconds())
+			o := render.From(jsonform.Loop(l.ID(), l.TTL().Milliseconds()))
 			return a.out.Print(render.View{Object: o, Names: []string{l.ID()},
 				Text: fmt.Sprintf("loop %s  ttl %s", l.ID(), render.Duration(l.TTL().Milliseconds()))})
 		}})

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -87,32 +87,21 @@ func (a *app) printMembers(ctx context.Context) error {
 	if err != nil {
 		return refused(err)
 	}
-	view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no members",
+	view := render.View{Table: &render.Table{Empty: "no members",
 		Columns: render.Cols("MEMBER", "STATE", "SENT", "DELIVERED", "READ", "NOTIFIED", "WAITED", "IDLE", "REFUSED", "NOTE")}}
 	for _, row := range rows {
 		m := row.GetMember()
-		view.Lines, view.Names = append(view.Lines, memberObject(row)), append(view.Names, m.GetName())
+		view.Names = append(view.Names, m.GetName())
 		var reasons []string
 		for _, r := range m.GetRefusals() {
 			reasons = append(reasons, num(r.GetCount())+" "+r.GetReason())
 		}
-		view.Table.Row(m.GetName(), memberState(m), num(m.GetSent()), num(m.GetDelivered()), num(m.GetRead()), num(m.GetNotices()),
+		view.Table.Row(m.GetName(), jsonform.MemberState(m), num(m.GetSent()), num(m.GetDelivered()), num(m.GetRead()), num(m.GetNotices()),
 			render.Duration(m.GetWaitMs()), render.Duration(m.GetIdleMs()),
 			strings.Join(reasons, ", "), strings.Join(memberNotes(row), ", "))
 	}
-	view.Object = render.Obj("rev", read.Rev, "members", view.Lines)
+	view.SetList(jsonform.Members(read.Rev, rows), "members")
 	return a.out.Print(view)
-}
-
-func memberState(m *boardpb.Member) string {
-	if m.GetState() == boardpb.MemberState_MEMBER_STATE_UNSPECIFIED {
-		return "guest"
-	}
-	state := exitcode.EnumWord(m.GetState().String(), "MEMBER_STATE_")
-	if m.GetStatus() != "" {
-		state += ": " + m.GetStatus()
-	}
-	return state
 }
 
 func memberNotes(row *wirepb.MemberRow) (notes []string) {
@@ -126,22 +115,4 @@ func memberNotes(row *wirepb.MemberRow) (notes []string) {
 		notes = append(notes, "tools_unwired")
 	}
 	return notes
-}
-
-func memberObject(row *wirepb.MemberRow) render.Object {
-	m := row.GetMember()
-	delivery, refusals := "notify", []render.Object{}
-	if m.GetPolls() {
-		delivery = "poll"
-	}
-	for _, r := range m.GetRefusals() {
-		refusals = append(refusals, render.Obj("reason", r.GetReason(), "count", r.GetCount()))
-	}
-	o := render.Obj("member", m.GetName(), "state", memberState(&boardpb.Member{State: m.GetState()}), "delivery", delivery,
-		"sent", m.GetSent(), "delivered", m.GetDelivered(), "read", m.GetRead(), "notified", m.GetNotices(), "waits", m.GetWaits(), "wait_ms", m.GetWaitMs(), "idle_ms", m.GetIdleMs(), "refusals", refusals,
-		"notify_unwired", row.GetNotifyUnwired(), "tools_unwired", row.GetToolsUnwired())
-	o.AddSet("status", m.GetStatus())
-	o.AddSet("started_at", render.Time(m.GetStartedWallMs()))
-	o.AddSet("ended_at", render.Time(m.GetEndedWallMs()))
-	return o
 }

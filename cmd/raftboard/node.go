@@ -10,6 +10,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -32,7 +33,7 @@ func (a *app) nodeListCommand() *cobra.Command {
 			nodes := s.GetNodes()
 			view := render.View{Lines: []render.Object{}, Table: nodeTable(nodes, leaderOf(nodes))}
 			for _, n := range nodes {
-				view.Lines, view.Names = append(view.Lines, nodeObject(n)), append(view.Names, n.GetName())
+				view.Lines, view.Names = append(view.Lines, render.From(jsonform.Node(n))), append(view.Names, n.GetName())
 			}
 			view.Object = render.Obj("nodes", view.Lines)
 			return a.out.Print(view)

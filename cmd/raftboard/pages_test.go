@@ -8,6 +8,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -99,7 +100,7 @@ func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 	if _, said := run(exitcode.Unacceptable, strings.Repeat("1", maxInput+1), "append facts/big -"); !strings.Contains(said, "reference") {
 		t.Errorf("a large input: %s", said)
 	}
-	if _, said := run(exitcode.Unacceptable, strings.Repeat("[", maxDepth+1), "txn -"); !strings.Contains(said, "flatten") {
+	if _, said := run(exitcode.Unacceptable, strings.Repeat("[", jsonform.MaxTxnDepth+1), "txn -"); !strings.Contains(said, "flatten") {
 		t.Errorf("a deep input: %s", said)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -224,16 +225,15 @@ func (a *app) phaseReadCommand() *cobra.Command {
 			}
 			if got.GetNotReady() {
 				return &exitcode.Refused{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: "phase:" + args[0],
-					Message: fmt.Sprintf("phase %s is %s, by %s", args[0], phaseStatus(got.GetPhase()), got.GetPhase().GetOwner()),
+					Message: fmt.Sprintf("phase %s is %s, by %s", args[0], jsonform.PhaseStatus(got.GetPhase()), got.GetPhase().GetOwner()),
 					Hint:    "wait for it: raftboard phase read " + args[0] + " --wait 60s"}}
 			}
 			if raw {
 				return a.raw(got.GetData().GetData(), false)
 			}
-			o := append(render.Obj("rev", read.Rev), phaseObject(got)...)
-			text := fmt.Sprintf("%s  %s  version %d", args[0], phaseStatus(got.GetPhase()), got.GetPhase().GetVersion())
+			o := render.From(jsonform.Phase(read.Rev, got))
+			text := fmt.Sprintf("%s  %s  version %d", args[0], jsonform.PhaseStatus(got.GetPhase()), got.GetPhase().GetVersion())
 			if d := got.GetData(); d != nil {
-				o.Add("data", render.Raw(d.GetData()))
 				text += "\n" + oneLine(d.GetData())
 			}
 			return a.out.Print(render.View{Object: o, Names: args, Text: text})
@@ -255,9 +255,10 @@ func (a *app) phaseListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no phases",
+			view := render.View{Table: &render.Table{Empty: "no phases",
 				Columns: render.Cols("PHASE", "STATUS", "VERSION", "OWNER", "LOCKED BY", "NEEDS", "NOTE")}}
 			rev := uint64(0)
+			var rows []*wirepb.PhaseAnswer
 			for after := ""; ; {
 				got, read, err := b.Phases(ctx, after, 0, a.readingAt(atRev))
 				if err != nil {
@@ -272,44 +273,18 @@ func (a *app) phaseListCommand() *cobra.Command {
 					if p.GetEscalated() {
 						note = strings.TrimPrefix(note+", a conflict waits for a supervisor", ", ")
 					}
-					view.Lines = append(view.Lines, phaseObject(row))
+					rows = append(rows, row)
 					view.Names = append(view.Names, p.GetId())
-					view.Table.Row(p.GetId(), phaseStatus(p), num(p.GetVersion()), p.GetOwner(), row.GetLockedBy(),
+					view.Table.Row(p.GetId(), jsonform.PhaseStatus(p), num(p.GetVersion()), p.GetOwner(), row.GetLockedBy(),
 						strings.Join(p.GetDependencies(), " "), note)
 				}
 				if after = got.GetNext(); after == "" {
 					break
 				}
 			}
-			view.Object = render.Obj("rev", rev, "phases", view.Lines)
+			view.SetList(jsonform.Phases(rev, rows), "phases")
 			return a.out.Print(view)
 		}})
 	a.atRevFlag(c, &atRev)
 	return c
-}
-
-func phaseStatus(p *boardpb.Phase) string {
-	return exitcode.EnumWord(p.GetStatus().String(), "PHASE_STATUS_")
-}
-
-func phaseObject(row *wirepb.PhaseAnswer) render.Object {
-	p := row.GetPhase()
-	o := render.Obj("id", p.GetId(), "status", phaseStatus(p), "version", p.GetVersion())
-	o.AddSet("name", p.GetName())
-	o.AddSet("owner", p.GetOwner())
-	o.AddSet("dependencies", p.GetDependencies())
-	o.AddSet("strict", p.GetStrict())
-	o.AddSet("stale_inputs", p.GetStaleInputs())
-	o.AddSet("execution", p.GetExecution())
-	o.AddSet("locked_by", row.GetLockedBy())
-	o.AddSet("locked_until", render.Time(row.GetLockedUntilWallMs()))
-	o.AddSet("lock_generation", row.GetLockGeneration())
-	expected, inputs := []render.Object{}, []render.Object{}
-	for _, x := range p.GetExpected() {
-		expected = append(expected, render.Obj("key", x.GetKey(), "type", x.GetType()))
-	}
-	for _, in := range p.GetInputs() {
-		inputs = append(inputs, render.Obj("phase", in.GetPhase(), "version", in.GetVersion()))
-	}
-	return append(o, render.Obj("expected_data", expected, "inputs", inputs, "time", render.Time(p.GetWallMs()))...)
 }

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // orderFlags say when an item can be claimed.
@@ -159,6 +160,6 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 }
 
 func notLeased(ns *boardpb.Namespace) error {
-	return refusal(boardpb.Code_CODE_WRONG_MODE, fmt.Sprintf("namespace %s is %s: work is posted in leased ones", ns.GetPattern(), modeWord(ns.GetMode())),
+	return refusal(boardpb.Code_CODE_WRONG_MODE, fmt.Sprintf("namespace %s is %s: work is posted in leased ones", ns.GetPattern(), jsonform.ModeWord(ns.GetMode())),
 		"raftboard set or append writes here; raftboard schema shows the leased namespaces")
 }

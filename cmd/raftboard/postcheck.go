@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
 )
 
 // backlogCheck finds what the board would refuse in the middle of a backlog.
@@ -28,7 +29,7 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 	if err != nil {
 		return nil, err
 	}
-	settings := effective(answer.GetHead().GetSettings())
+	settings := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
 	schema, bad := state.CompileSchema(settings.GetNamespaces())
 	if bad != nil {
 		return nil, &exitcode.Refused{Result: bad}

@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 const postFromUsage = "raftboard post --from FILE --key 'claims/{id}'"
@@ -84,7 +85,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 		return a.printBacklog(file)
 	}
 	view := render.View{Text: "posted " + countOf(posted.New, "item"),
-		Object: render.Obj("rows", len(file.Items), "posted", posted.New, "existing", posted.Existing, "different", posted.Different)}
+		Object: render.From(jsonform.Posted(len(file.Items), posted))}
 	if posted.Existing > 0 {
 		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
 	}

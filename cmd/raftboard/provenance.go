@@ -3,15 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"raftboard/client"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -76,7 +75,7 @@ func (a *app) traceCommand() *cobra.Command {
 	var limit, after uint32
 	c := leaf(verb{use: "trace REF", short: "Where a record comes from, and what was built on it",
 		long: "Citations are followed through the versions that the board still keeps. A record that is connected only through a version\n" +
-			"that is gone is not listed. If that may hide an invalidation, reading the record says \"" + sourcesUnknown + "\".",
+			"that is gone is not listed. If that may hide an invalidation, reading the record says \"" + jsonform.SourcesUnknown + "\".",
 		examples: [2]string{`raftboard trace facts/api@3`, `raftboard trace draft -o json | jq '.rows[] | select(.cites_it)'`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -120,8 +119,7 @@ func (a *app) whoReadCommand() *cobra.Command {
 }
 
 func (a *app) printReaders(w *wirepb.WhoReadAnswer, rev uint64) error {
-	view := render.View{Lines: []render.Object{},
-		Table: &render.Table{Columns: render.Cols("READER", "VERSIONS", "READS", "LAST", "NOTE", "+LOOP"), Empty: "nobody is known to have read it"}}
+	view := render.View{Table: &render.Table{Columns: render.Cols("READER", "VERSIONS", "READS", "LAST", "NOTE", "+LOOP"), Empty: "nobody is known to have read it"}}
 	for _, row := range w.GetReaders() {
 		r, note := row.GetReader(), ""
 		versions := num(r.GetHighestVersion())
@@ -132,11 +130,9 @@ func (a *app) printReaders(w *wirepb.WhoReadAnswer, rev uint64) error {
 			note = "older and newer ones; this one perhaps"
 		}
 		view.Table.Row(r.GetPrincipal(), versions, num(r.GetCount()), render.Time(r.GetWallMs()), note, r.GetLoop())
-		view.Lines, view.Names = append(view.Lines, readerObject(row)), append(view.Names, r.GetPrincipal())
+		view.Names = append(view.Names, r.GetPrincipal())
 	}
-	view.Object = render.Obj("rev", rev, "ref", w.GetRef(), "readers", view.Lines)
-	view.Object.AddSet("forgotten", w.GetForgotten())
-	view.Object.AddSet("dropped", w.GetDropped())
+	view.SetList(jsonform.Readers(rev, w), "readers")
 	if w.GetForgotten() > 0 {
 		a.warn("readers that had to go for later ones: %d", w.GetForgotten())
 	}
@@ -146,66 +142,39 @@ func (a *app) printReaders(w *wirepb.WhoReadAnswer, rev uint64) error {
 	return a.out.Print(view)
 }
 
-func readerObject(row *wirepb.ReaderRow) render.Object {
-	r := row.GetReader()
-	o := render.Obj("principal", r.GetPrincipal())
-	o.AddSet("loop", r.GetLoop())
-	o.Add("lowest_version", r.GetLowestVersion())
-	o.Add("highest_version", r.GetHighestVersion())
-	o.Add("reads", r.GetCount())
-	o.Add("time", render.Time(r.GetWallMs()))
-	o.AddSet("perhaps", row.GetPerhaps())
-	return o
-}
-
 func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 	e := t.GetEntry()
-	view := render.View{Lines: []render.Object{},
-		Table: &render.Table{Columns: render.Cols("WAY", "REF", "TIME", "AUTHOR", "STATE", "+REV", "+SOURCE")}}
-	self := entryObject(e, false)
-	addMark(&self, t.GetMark())
+	view := render.View{Table: &render.Table{Columns: render.Cols("WAY", "REF", "TIME", "AUTHOR", "STATE", "+REV", "+SOURCE")}}
 	view.Table.Row("this", versionRef(e.GetKey(), e.GetVersion()), render.Time(e.GetWallMs()), e.GetAuthor(),
-		because(markWord(t.GetMark()), t.GetMark().GetInvalidation()), num(e.GetRev()), e.GetSource())
+		because(jsonform.MarkWord(t.GetMark()), t.GetMark().GetInvalidation()), num(e.GetRev()), e.GetSource())
 	for _, row := range t.GetRows() {
 		way := fmt.Sprintf("rests on (%d)", row.GetDistance())
 		if row.GetCitesIt() {
 			way = fmt.Sprintf("cited by (%d)", row.GetDistance())
 		}
-		o := render.Obj("ref", row.GetRef(), "cites_it", row.GetCitesIt(), "distance", row.GetDistance())
 		state, e := "", row.GetEntry()
 		switch {
 		case strings.HasPrefix(row.GetRef(), "phase:"), strings.HasPrefix(row.GetRef(), "lease:"):
 			state = "not a record of a key"
 		case e == nil:
 			state = "no longer kept"
-			o.Add("gone", true)
-		default:
-			o.Add("author", e.GetAuthor())
-			o.Add("time", render.Time(e.GetWallMs()))
-			o.Add("rev", e.GetRev())
-			o.AddSet("source", e.GetSource())
 		}
 		if row.GetInvalidation() != nil {
 			state = because("invalidated", row.GetInvalidation())
-			o.Add("invalidated", invalidationObject(row.GetInvalidation()))
 		}
 		name := strings.TrimPrefix(row.GetRef(), "kv:") // as get and the first row have it
-		view.Lines, view.Names = append(view.Lines, o), append(view.Names, name)
+		view.Names = append(view.Names, name)
 		view.Table.Row(way, name, render.Time(e.GetWallMs()), e.GetAuthor(), state, num(e.GetRev()), e.GetSource())
 	}
-	readers := []render.Object{}
 	for _, row := range t.GetReaders() {
 		r := row.GetReader()
 		state := fmt.Sprintf("reads %d", r.GetCount())
 		if row.GetPerhaps() {
 			state = "read it perhaps"
 		}
-		readers = append(readers, readerObject(row))
 		view.Table.Row("read by", versionRef(e.GetKey(), e.GetVersion()), render.Time(r.GetWallMs()), r.GetPrincipal(), state)
 	}
-	view.Object = render.Obj("rev", rev, "record", self, "rows", view.Lines, "readers", readers)
-	view.Object.AddSet("next", t.GetNext())
-	view.Object.AddSet("truncated", t.GetTruncated())
+	view.SetList(jsonform.Trace(rev, t), "rows")
 	if t.GetNext() > 0 {
 		a.warn("more rows: --after %d", t.GetNext())
 	}
@@ -215,82 +184,12 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 	return a.out.Print(view)
 }
 
-// getRef reads a key, or the version of it that a reference names: facts/a@3.
-func getRef(ctx context.Context, b *client.Board, ref string, opts client.ReadOptions) (*wirepb.GetAnswer, client.Read, error) {
-	ref = strings.TrimPrefix(ref, "kv:") // as views and marks write it
-	key, digits, versioned := strings.Cut(ref, "@")
-	version, err := strconv.ParseUint(digits, 10, 63)
-	if !versioned || err != nil || version == 0 {
-		return b.Get(ctx, ref, opts)
-	}
-	got, read, err := b.History(ctx, key, 1, version+1, opts)
-	if err != nil {
-		return nil, read, err
-	}
-	for _, e := range got.GetEntries() {
-		if e.GetVersion() == version && !e.GetDeleted() {
-			return &wirepb.GetAnswer{Entry: e, Mark: markOf(marksByRef(got.GetMarks()), e)}, read, nil
-		}
-	}
-	return nil, read, refusal(boardpb.Code_CODE_NOT_FOUND, ref+" is not there, or no longer kept", "raftboard history "+key)
-}
-
-// addMark adds what a reader must know of a record.
-func addMark(o *render.Object, m *boardpb.Mark) {
-	if m.GetInvalidation() != nil {
-		o.Add("invalidated", invalidationObject(m.GetInvalidation()))
-	}
-	if len(m.GetRestsOn()) > 0 {
-		o.Add("rests_on_invalidated", m.GetRestsOn())
-	}
-	o.AddSet("rests_on_more", m.GetMore())
-	o.AddSet("rests_on_unknown", markWord(m) == sourcesUnknown)
-}
-
-func invalidationObject(v *boardpb.Invalidation) render.Object {
-	o := render.Obj("by", v.GetAuthor())
-	o.AddSet("acting_for", v.GetActingFor())
-	o.Add("time", render.Time(v.GetWallMs()))
-	o.Add("rev", v.GetRev())
-	o.AddSet("reason", v.GetReason())
-	return o
-}
-
-// sourcesUnknown is said of a record whose citations cannot be followed to their end.
-const sourcesUnknown = "validity of its sources not known"
-
-// markWord says the same in a table.
-func markWord(m *boardpb.Mark) string {
-	switch {
-	case m.GetInvalidation() != nil:
-		return "invalidated"
-	case len(m.GetRestsOn()) > 0:
-		return "rests on invalidated"
-	case m.GetMore():
-		return sourcesUnknown
-	}
-	return ""
-}
-
 // because adds the reason of an invalidation to the word for it.
 func because(word string, v *boardpb.Invalidation) string {
 	if v.GetReason() == "" {
 		return word
 	}
 	return word + ": " + v.GetReason()
-}
-
-// marksByRef makes a page's marks ready to look up.
-func marksByRef(marks []*boardpb.Mark) map[string]*boardpb.Mark {
-	out := make(map[string]*boardpb.Mark, len(marks))
-	for _, m := range marks {
-		out[m.GetRef()] = m
-	}
-	return out
-}
-
-func markOf(marks map[string]*boardpb.Mark, e *boardpb.Entry) *boardpb.Mark {
-	return marks[fmt.Sprintf("kv:%s@%d", e.GetKey(), e.GetVersion())]
 }
 
 func (a *app) whyCommand() *cobra.Command {
@@ -308,20 +207,16 @@ func (a *app) whyCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Names: []string{args[0]},
+			view := render.View{Names: []string{args[0]},
 				Table: &render.Table{Columns: render.Cols("WHAT", "WHO", "ABOUT", "SINCE", "ENDS IN", "COMMAND")}}
 			for _, r := range answer.GetRows() {
-				o := render.Obj("what", r.GetWhat(), "who", r.GetWho(), "about", r.GetAbout(), "since", render.Time(r.GetSinceWallMs()))
-				o.AddSet("ends_in_ms", r.GetEndsInMs())
-				o.AddSet("command", r.GetCommand())
-				view.Lines = append(view.Lines, o)
 				ends := ""
 				if r.GetEndsInMs() > 0 {
 					ends = render.Duration(r.GetEndsInMs())
 				}
 				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, r.GetCommand())
 			}
-			view.Object = render.Obj("rev", read.Rev, "key", args[0], "rows", view.Lines)
+			view.SetList(jsonform.Why(read.Rev, args[0], answer), "rows")
 			return a.out.Print(view)
 		}})
 	c.ValidArgsFunction = a.completeKeys

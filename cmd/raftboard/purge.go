@@ -9,6 +9,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
 )
 
 func (a *app) purgeCommand() *cobra.Command {
@@ -63,6 +64,5 @@ func (a *app) purge(ctx context.Context, pattern string, opts client.PurgeOption
 	if total.Needed > 0 {
 		text += fmt.Sprintf("; kept %d that unfinished items need", total.Needed)
 	}
-	return a.out.Print(render.View{Text: text, Object: render.Obj("dry_run", opts.DryRun, "purged", total.Items,
-		"purged_results", total.Results, "purged_bytes", total.Bytes, "needed", total.Needed)})
+	return a.out.Print(render.View{Text: text, Object: render.From(jsonform.Purged(total, opts.DryRun))})
 }

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // queueSetting is a number of a leased namespace that `board settings` changes without a schema file.
@@ -23,7 +24,7 @@ func queueSettings() []queueSetting {
 	return []queueSetting{
 		{"keep_done", math.MaxUint32, func(s *ns) uint64 { return uint64(s.KeepDone) }, func(s *ns, n uint64) { s.KeepDone = uint32(n) }},
 		{"keep_done_ms", math.MaxInt64, func(s *ns) uint64 { return uint64(s.KeepDoneMs) }, func(s *ns, n uint64) { s.KeepDoneMs = int64(n) }},
-		{"keep_results", 1, func(s *ns) uint64 { return flagNumber(s.KeepResults) }, func(s *ns, n uint64) { s.KeepResults = n == 1 }},
+		{"keep_results", 1, func(s *ns) uint64 { return jsonform.FlagNumber(s.KeepResults) }, func(s *ns, n uint64) { s.KeepResults = n == 1 }},
 		{"max_attempts", math.MaxUint32, func(s *ns) uint64 { return uint64(s.MaxAttempts) }, func(s *ns, n uint64) { s.MaxAttempts = uint32(n) }},
 	}
 }

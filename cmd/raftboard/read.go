@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -62,7 +63,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	view := render.View{Table: &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES",
 		"+SOURCE", "VALUE")}}
 	for _, key := range keys {
-		answer, read, err := getRef(ctx, b, key, a.readingAt(f.atRev))
+		answer, read, err := jsonform.GetRef(ctx, b, key, a.readingAt(f.atRev))
 		if err != nil {
 			if first == nil {
 				first = refused(err)
@@ -79,21 +80,10 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			}
 			continue
 		}
-		o := entryObject(e, !f.meta)
-		if answer.GetMode() == boardpb.Mode_MODE_APPEND || e.GetAppended() {
-			o.Add("count", answer.GetCount())
-		}
-		if answer.GetLease() != nil {
-			o.Add("lease", leaseObject(leaseAt(answer.GetLease(), read.TMs)))
-		}
-		if answer.GetMode() != 0 { // a version alone has none
-			o.Add("mode", modeWord(answer.GetMode()))
-		}
-		addMark(&o, answer.GetMark())
-		if word := markWord(answer.GetMark()); word != "" {
+		if word := jsonform.MarkWord(answer.GetMark()); word != "" {
 			a.warn("%s@%d: %s; see raftboard trace %s@%d", e.GetKey(), e.GetVersion(), word, e.GetKey(), e.GetVersion())
 		}
-		view.Lines = append(view.Lines, o)
+		view.Lines = append(view.Lines, render.From(jsonform.Get(answer, read.TMs, !f.meta)))
 		view.Names = append(view.Names, e.GetKey())
 		value := string(e.GetValue())
 		if f.meta {
@@ -178,9 +168,8 @@ func historyPages(ctx context.Context, b *client.Board, key string, limit uint32
 }
 
 func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) error {
-	view := render.View{Lines: []render.Object{},
-		Table: &render.Table{Columns: render.Cols("VERSION", "REV", "TIME", "AUTHOR", "+BYTES", "+LOOP", "+SOURCE", "+STATE", "VALUE")}}
-	marks := marksByRef(answer.GetMarks())
+	view := render.View{Table: &render.Table{Columns: render.Cols("VERSION", "REV", "TIME", "AUTHOR", "+BYTES", "+LOOP", "+SOURCE", "+STATE", "VALUE")}}
+	marks := jsonform.MarksByRef(answer.GetMarks())
 	for _, e := range answer.GetEntries() {
 		if e.GetRev() <= since {
 			continue
@@ -189,15 +178,11 @@ func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) erro
 		if e.GetDeleted() {
 			value = "(deleted)"
 		}
-		o, mark := entryObject(e, true), markOf(marks, e)
-		addMark(&o, mark)
-		view.Lines = append(view.Lines, o)
 		view.Names = append(view.Names, fmt.Sprintf("%s@%d", e.GetKey(), e.GetVersion()))
 		view.Table.Row(num(e.GetVersion()), num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
-			num(uint64(len(e.GetValue()))), e.GetLoop(), e.GetSource(), markWord(mark), value)
+			num(uint64(len(e.GetValue()))), e.GetLoop(), e.GetSource(), jsonform.MarkWord(jsonform.MarkOf(marks, e)), value)
 	}
-	view.Object = render.Obj("rev", rev, "versions", view.Lines, "has_more", answer.GetHasMore(),
-		"oldest_version", answer.GetOldestVersion())
+	view.SetList(jsonform.History(rev, answer, since), "versions")
 	if answer.GetHasMore() && len(view.Lines) == len(answer.GetEntries()) {
 		a.warn("there are older versions: a larger --limit shows them")
 	}
@@ -277,18 +262,10 @@ func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
 	if pattern != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.execution != "" {
 		empty = "no such keys"
 	}
-	view := render.View{Lines: []render.Object{},
-		Table: &render.Table{Empty: empty,
-			Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "BYTES", "COUNT", "SUMMARY")}}
+	view := render.View{Table: &render.Table{Empty: empty,
+		Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "BYTES", "COUNT", "SUMMARY")}}
 	for _, it := range items {
-		o := render.Obj("key", it.GetKey(), "version", it.GetVersion(), "rev", it.GetRev(), "author", it.GetAuthor(),
-			"time", render.Time(it.GetWallMs()), "t_ms", it.GetTMs(), "bytes", it.GetBytes())
-		o.AddSet("count", it.GetCount())
-		o.AddSet("summary", it.GetSummary())
-		o.AddSet("invalidated", it.GetInvalidated())
-		o.AddSet("rests_on_invalidated", it.GetRestsOnInvalidated())
-		o.AddSet("rests_on_unknown", it.GetRestsOnUnknown())
-		view.Lines, view.Names = append(view.Lines, o), append(view.Names, it.GetKey())
+		view.Names = append(view.Names, it.GetKey())
 		count := ""
 		if it.GetCount() > 0 {
 			count = num(it.GetCount())
@@ -296,9 +273,8 @@ func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
 		view.Table.Row(it.GetKey(), num(it.GetVersion()), num(it.GetRev()), render.Time(it.GetWallMs()), it.GetAuthor(),
 			num(it.GetBytes()), count, summaryOf(it))
 	}
-	view.Object = render.Obj("rev", rev, "keys", view.Lines)
+	view.SetList(jsonform.List(rev, items, next), "keys")
 	if next != "" {
-		view.Object.Add("next", next)
 		a.warn("more keys: --after %s, or a larger --limit", next)
 	}
 	return a.out.Print(view)
@@ -310,7 +286,7 @@ func summaryOf(it *wirepb.ListItem) string {
 	case it.GetInvalidated():
 		return strings.TrimSpace("[invalidated] " + it.GetSummary())
 	case it.GetRestsOnUnknown():
-		return strings.TrimSpace("[" + sourcesUnknown + "] " + it.GetSummary())
+		return strings.TrimSpace("[" + jsonform.SourcesUnknown + "] " + it.GetSummary())
 	case it.GetRestsOnInvalidated():
 		return strings.TrimSpace("[rests on invalidated] " + it.GetSummary())
 	}
@@ -369,7 +345,7 @@ func (a *app) follow(ctx context.Context, b *client.Board, keys []string, from u
 		if raw {
 			return a.raw(entry.GetValue(), true)
 		}
-		return a.out.Stream(entryObject(entry, true), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
+		return a.out.Stream(render.From(jsonform.Entry(entry, true)), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
 			"AUTHOR", "VALUE"),
 			[]render.Cell{{Text: entry.GetKey()}, {Text: num(entry.GetVersion())}, {Text: num(entry.GetRev())},
 				{Text: clockTime(entry.GetWallMs())}, {Text: entry.GetAuthor()}, {Text: string(entry.GetValue())}})

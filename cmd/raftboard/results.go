@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/render"
-	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -38,7 +36,7 @@ func (a *app) results(ctx context.Context, pattern string) error {
 	if err != nil {
 		return refused(err)
 	}
-	notDone, statuses := unfinishedItems(queue.GetCounts())
+	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
 	rows := a.newRowStream("KEY", "+WORKER", "+ATTEMPTS", "+DONE", "+TOOK", "INPUT", "RESULT")
 	add := func(item *wirepb.ItemResult) error { return addResult(rows, item) }
 	end := func() error { return rows.end(render.Obj("not_done", notDone), "results") }
@@ -73,26 +71,8 @@ func (a *app) results(ctx context.Context, pattern string) error {
 	return nil
 }
 
-// unfinishedItems counts the items that are not done, and lists them by status.
-func unfinishedItems(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
-	var parts []string
-	for _, status := range []struct {
-		name string
-		n    uint64
-	}{{"ready", c.GetReady()}, {"held", c.GetHeld()}, {"delayed", c.GetDelayed()}, {"blocked", c.GetBlocked()}, {"parked", c.GetParked()}} {
-		if total += status.n; status.n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", status.n, status.name))
-		}
-	}
-	return total, strings.Join(parts, ", ")
-}
-
 func addResult(rows *rowStream, item *wirepb.ItemResult) error {
-	o := render.Obj("key", item.Key, "input", render.Raw(item.Input), "result", render.Raw(item.Result), "worker", item.Worker,
-		"attempts", item.Attempts, "done_at", render.Time(item.DoneWallMs), "work_ms", item.WorkMs)
-	o.AddSet("result_ref", item.ResultRef)
-	o.AddSet("input_gone", item.InputGone)
-	o.AddSet("result_gone", item.ResultGone)
+	o := render.From(jsonform.ItemResult(item))
 	cell := func(value render.Raw, gone bool) string {
 		if gone {
 			return "(gone)"

@@ -7,6 +7,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -42,47 +43,32 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 		return err
 	}
 	most := int(q.Limit)
-	view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "nothing differs",
+	view := render.View{Table: &render.Table{Empty: "nothing differs",
 		Columns: render.Cols("CHANGE", "KEY", "FROM", "TO", "REV", "TIME", "AUTHOR", "VALUE")}}
+	var items []*wirepb.DiffItem
 	for {
 		answer, _, err := b.Diff(ctx, q, a.reading())
 		if err != nil {
 			return refused(err)
 		}
 		for _, it := range answer.GetItems() {
-			view.Lines, view.Names = append(view.Lines, diffObject(it)), append(view.Names, it.GetKey())
+			items, view.Names = append(items, it), append(view.Names, it.GetKey())
 			after, from := it.GetAfter(), ""
 			if v := it.GetBefore().GetVersion(); v > 0 {
 				from = num(v)
 			}
-			view.Table.Row(changeWord(it), it.GetKey(), from, num(after.GetVersion()), num(after.GetRev()),
+			view.Table.Row(jsonform.ChangeWord(it), it.GetKey(), from, num(after.GetVersion()), num(after.GetRev()),
 				render.Time(after.GetWallMs()), after.GetAuthor(), string(after.GetValue()))
 		}
 		q.ToRev, q.After = answer.GetToRev(), answer.GetNext()
-		q.Limit = uint32(most - len(view.Lines))
+		q.Limit = uint32(most - len(items))
 		if q.After == "" || q.Limit == 0 {
 			break
 		}
 	}
-	view.Object = render.Obj("from_rev", q.FromRev, "to_rev", q.ToRev, "keys", view.Lines)
+	view.SetList(jsonform.Diff(q.FromRev, q.ToRev, items, q.After), "keys")
 	if q.After != "" {
-		view.Object.Add("next", q.After)
 		a.warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
 	}
 	return a.out.Print(view)
-}
-
-func changeWord(it *wirepb.DiffItem) string {
-	return exitcode.EnumWord(it.GetChange().String(), "CHANGE_")
-}
-
-func diffObject(it *wirepb.DiffItem) render.Object {
-	o := render.Obj("key", it.GetKey(), "change", changeWord(it))
-	if it.GetBefore() != nil {
-		o.Add("before", entryObject(it.GetBefore(), true))
-	}
-	o.Add("after", entryObject(it.GetAfter(), true))
-	o.AddSet("count_before", it.GetCountBefore())
-	o.AddSet("count_after", it.GetCountAfter())
-	return o
 }

@@ -11,6 +11,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -63,7 +64,7 @@ func (a *app) standingsCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "nobody spoke for a topic",
+			view := render.View{Table: &render.Table{Empty: "nobody spoke for a topic",
 				Columns: render.Cols("TOPIC", "SUPPORTERS", "WEIGHT", "REFUTED BY", "STATE")}}
 			for _, s := range got.GetStandings() {
 				state := "open"
@@ -71,12 +72,10 @@ func (a *app) standingsCommand() *cobra.Command {
 					state = "carried"
 				}
 				view.Names = append(view.Names, s.GetTopic())
-				view.Lines = append(view.Lines, render.Obj("topic", s.GetTopic(), "supporters", someStrings(s.GetSupporters()), "weight", s.GetWeight(),
-					"refuted_by", someStrings(s.GetRefutedBy()), "carried", s.GetCarried()))
 				view.Table.Row(s.GetTopic(), strings.Join(s.GetSupporters(), " "), num(s.GetWeight()), strings.Join(s.GetRefutedBy(), " "), state)
 			}
 			decision := exitcode.EnumWord(got.GetConsensus().String(), "CONSENSUS_")
-			view.Object = render.Obj("rev", read.Rev, "at", got.GetAt(), "consensus", decision, "carried", someStrings(got.GetCarried()), "standings", view.Lines)
+			view.SetList(jsonform.Standings(read.Rev, got), "standings")
 			a.warn("%s as of message %d", decision, got.GetAt())
 			return a.out.Print(view)
 		}})
@@ -87,9 +86,6 @@ func (a *app) standingsCommand() *cobra.Command {
 	return c
 }
 
-// someStrings is a list that JSON shows as one, also if it is empty.
-func someStrings(all []string) []string { return append([]string{}, all...) }
-
 // declaredFlag reads "AGENT#TOPIC=LEVEL".
 func declaredFlag(fs *pflag.FlagSet, texts *[]string) {
 	fs.StringArrayVar(texts, "declare", nil, "what an agent is known to know, from 0 to 100: scout#cache=80; repeatable")
@@ -97,13 +93,11 @@ func declaredFlag(fs *pflag.FlagSet, texts *[]string) {
 
 func declaredOf(texts []string) (all []*wirepb.Declared, err error) {
 	for _, text := range texts {
-		who, level, _ := strings.Cut(text, "=")
-		agent, topic, _ := strings.Cut(who, "#")
-		n, err := strconv.ParseUint(level, 10, 64)
-		if err != nil || agent == "" || topic == "" {
+		d, ok := jsonform.ParseDeclared(text)
+		if !ok {
 			return nil, exitcode.Usagef("AGENT#TOPIC=LEVEL, as in scout#cache=80", "--declare %q is none", text)
 		}
-		all = append(all, &wirepb.Declared{Agent: agent, Topic: topic, Level: n})
+		all = append(all, d)
 	}
 	return all, nil
 }
@@ -128,7 +122,7 @@ func (a *app) directoryCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "nobody found anything out",
+			view := render.View{Table: &render.Table{Empty: "nobody found anything out",
 				Columns: render.Cols("TOPIC", "AGENT", "WEIGHT", "FOUND OUT", "BUILT ON", "DECLARED", "NOTE")}}
 			for _, k := range got.GetRows() {
 				note := ""
@@ -136,11 +130,9 @@ func (a *app) directoryCommand() *cobra.Command {
 					note = "leaves it to others"
 				}
 				view.Names = append(view.Names, k.GetAgent())
-				view.Lines = append(view.Lines, render.Obj("topic", k.GetTopic(), "agent", k.GetAgent(), "weight", k.GetWeight(), "specialisation", k.GetSpecialisation(),
-					"credibility", k.GetCredibility(), "prior", k.GetPrior(), "deferred", k.GetDeferred()))
 				view.Table.Row(k.GetTopic(), k.GetAgent(), num(k.GetWeight()), num(k.GetSpecialisation()), num(k.GetCredibility()), num(k.GetPrior()), note)
 			}
-			view.Object = render.Obj("rev", read.Rev, "at", got.GetAt(), "correlation", got.GetCorrelation(), "rows", view.Lines)
+			view.SetList(jsonform.Directory(read.Rev, got), "rows")
 			return a.out.Print(view)
 		}})
 	c.Flags().Uint64Var(&q.At, "at", 0, "as of this message (default: the newest)")
@@ -191,7 +183,7 @@ func (a *app) bidsCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "nobody has anything to say",
+			view := render.View{Table: &render.Table{Empty: "nobody has anything to say",
 				Columns: render.Cols("AGENT", "URGE", "REASON", "NEXT")}}
 			for _, bid := range got.GetBids() {
 				next := ""
@@ -199,12 +191,10 @@ func (a *app) bidsCommand() *cobra.Command {
 					next = "next"
 				}
 				view.Names = append(view.Names, bid.GetAgent())
-				view.Lines = append(view.Lines, render.Obj("agent", bid.GetAgent(), "urge", bid.GetUrge(), "reason", bid.GetReason()))
 				view.Table.Row(bid.GetAgent(), fmt.Sprint(bid.GetUrge()), bid.GetReason(), next)
 			}
-			view.Object = render.Obj("rev", read.Rev, "at", got.GetAt(), "next", got.GetNext(), "bids", view.Lines)
+			view.SetList(jsonform.Bids(read.Rev, got, since != nil), "bids")
 			if since != nil {
-				view.Object = append(view.Object, render.Obj("outcome", got.GetOutcome(), "blind", got.GetBlind())...)
 				a.warn("%s", episodeText(got, *since))
 			}
 			return a.out.Print(view)
@@ -234,12 +224,9 @@ func episodeText(got *wirepb.BidsAnswer, since uint64) string {
 
 func membersOf(texts []string) (all []*wirepb.Member, err error) {
 	for _, text := range texts {
-		agent, threshold, given := strings.Cut(text, "=")
-		m := &wirepb.Member{Agent: agent}
-		if given {
-			if m.Threshold, err = strconv.ParseUint(threshold, 10, 64); err != nil {
-				return nil, exitcode.Usagef("AGENT or AGENT=URGE, as in scout=2000", "--member %q is none", text)
-			}
+		m, ok := jsonform.ParseSpeaker(text)
+		if !ok {
+			return nil, exitcode.Usagef("AGENT or AGENT=URGE, as in scout=2000", "--member %q is none", text)
 		}
 		all = append(all, m)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -33,69 +34,11 @@ func (a *app) statsCommand() *cobra.Command {
 			for i, advice := range s.GetAdvice() {
 				s.Advice[i] = a.onThisBoard(advice)
 			}
-			o := statsObject(a.g.board, read.Rev, s)
-			return a.out.Print(render.View{Object: o, Names: []string{a.g.board}, Table: statsTable(s, read.Rev)})
+			o := jsonform.Stats(a.g.board, read.Rev, s)
+			return a.out.Print(render.View{Object: render.From(o), Names: []string{a.g.board}, Table: statsTable(s, read.Rev)})
 		}})
 	c.Flags().BoolVar(&members, "members", false, "what each member did with shared files, and what is missing in how it is run")
 	return c
-}
-
-// conflictRate is conflicts among all attempts to set.
-func conflictRate(s *wirepb.StatsAnswer) float64 {
-	c := s.GetCounters()
-	if all := c.GetSets() + c.GetConflicts(); all > 0 {
-		return float64(c.GetConflicts()) / float64(all)
-	}
-	return 0
-}
-
-func parkedNow(s *wirepb.StatsAnswer) (n uint64) {
-	for _, ns := range s.GetNamespaces() {
-		n += ns.GetParked()
-	}
-	return n
-}
-
-func statsObject(board string, rev uint64, s *wirepb.StatsAnswer) render.Object {
-	c := s.GetCounters()
-	parked, list := parkedNow(s), []render.Object{}
-	for i, ns := range s.GetNamespaces() {
-		o := countsObject(ns)
-		if all := s.GetSpaces(); i < len(all) {
-			addUsage(&o, all[i])
-		}
-		list = append(list, o)
-	}
-	pairs := []render.Object{}
-	for _, p := range s.GetReadPairs() {
-		pairs = append(pairs, render.Obj("reader", p.GetReader(), "author", p.GetAuthor(), "reads", p.GetCount()))
-	}
-	conflicts := []render.Object{}
-	for _, e := range s.GetPersistentConflicts() {
-		conflicts = append(conflicts, eventObject(e))
-	}
-	return render.Obj("board", board, "rev", rev, "oldest_rev", s.GetOldestRev(), "keys", s.GetKeys(), "bytes",
-		s.GetLiveBytes(),
-		"loops_active", s.GetLoopsActive(), "sets", c.GetSets(), "appends", c.GetAppends(), "deletes", c.GetDeletes(),
-		"conflicts", c.GetConflicts(), "conflict_rate", conflictRate(s), "persistent_conflicts", c.GetPersistentConflicts(),
-		"claims", c.GetClaims(), "reclaims", c.GetReclaims(), "expiries", c.GetExpiries(), "late_renewals", c.GetLateRenewals(),
-		"completes", c.GetCompletes(), "fence_rejections", c.GetFenceRejections(), "refusals", c.GetRefusals(),
-		"notes_suppressed", c.GetNotesSuppressed(), "parked", parked, "parks", c.GetParks(), "namespaces", list,
-		"cross_reads", c.GetCrossReads(), "reads_dropped", c.GetReadsDropped(), "read_pairs", pairs,
-		"newest_persistent_conflicts", conflicts, "advice", append([]string{}, s.GetAdvice()...))
-}
-
-// addUsage adds how a namespace is used; what nothing is leased in has no lease.
-func addUsage(o *render.Object, one *wirepb.SpaceStats) {
-	u := one.GetUsage()
-	o.AddSet("conflicts", u.GetConflicts())
-	o.AddSet("reclaims", u.GetReclaims())
-	o.AddSet("expiries", u.GetExpiries())
-	o.AddSet("heard_afterwards", u.GetHeard())
-	o.AddSet("fence_rejections", u.GetFenceRejections())
-	o.AddSet("samples", one.GetSamples())
-	o.AddSet("p95_ms", one.GetP95Ms())
-	o.AddSet("default_lease_ms", one.GetLeaseMs())
 }
 
 func statsTable(s *wirepb.StatsAnswer, rev uint64) *render.Table {
@@ -106,12 +49,12 @@ func statsTable(s *wirepb.StatsAnswer, rev uint64) *render.Table {
 	t.Row("active loops", num(s.GetLoopsActive()))
 	t.Row("accepted sets", num(c.GetSets()))
 	t.Row("appends", num(c.GetAppends()))
-	t.Row("conflicts", num(c.GetConflicts()), fmt.Sprintf("rate %.1f %% of sets; %d persistent", 100*conflictRate(s),
+	t.Row("conflicts", num(c.GetConflicts()), fmt.Sprintf("rate %.1f %% of sets; %d persistent", 100*jsonform.ConflictRate(s),
 		c.GetPersistentConflicts()))
 	t.Row("claims", num(c.GetClaims()), fmt.Sprintf("%d completed", c.GetCompletes()))
 	t.Row("reclaims", num(c.GetReclaims()), reclaimNote(s))
 	t.Row("fence rejections", num(c.GetFenceRejections()))
-	t.Row("parked items", num(parkedNow(s)), fmt.Sprintf("%d times an item was tried out", c.GetParks()))
+	t.Row("parked items", num(jsonform.ParkedNow(s)), fmt.Sprintf("%d times an item was tried out", c.GetParks()))
 	t.Row("reads of others", num(c.GetCrossReads()), readsNote(c))
 	for _, p := range s.GetReadPairs() {
 		t.Row("reads by "+p.GetReader(), num(p.GetCount()), "of what "+p.GetAuthor()+" wrote")

@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // tokenCommand is for who may come in where a server checks credentials.
@@ -30,11 +31,11 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 		run: func(ctx context.Context, args []string) error {
 			cred.Principal, cred.Roles = args[0], nil
 			for _, word := range roles {
-				role, known := boardpb.Role_value["ROLE_"+strings.ToUpper(word)]
-				if !known || role == 0 {
+				role, known := jsonform.ParseRole(word)
+				if !known {
 					return exitcode.Usagef("--role worker", "%q is no role: %s", word, strings.Join(roleWords(), ", "))
 				}
-				cred.Roles = append(cred.Roles, boardpb.Role(role))
+				cred.Roles = append(cred.Roles, role)
 			}
 			return a.createToken(ctx, cred, ttl)
 		}})
@@ -48,12 +49,10 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 
 func roleWords() (words []string) {
 	for role := boardpb.Role_ROLE_WORKER; role <= boardpb.Role_ROLE_OBSERVER; role++ {
-		words = append(words, roleWord(role))
+		words = append(words, jsonform.RoleWord(role))
 	}
 	return words
 }
-
-func roleWord(role boardpb.Role) string { return exitcode.EnumWord(role.String(), "ROLE_") }
 
 func (a *app) createToken(ctx context.Context, cred *boardpb.Credential, ttl time.Duration) error {
 	defer a.close()
@@ -65,7 +64,7 @@ func (a *app) createToken(ctx context.Context, cred *boardpb.Credential, ttl tim
 	if err != nil {
 		return forOperators(refused(err))
 	}
-	view := render.View{Object: render.Obj("id", id, "principal", cred.Principal, "token", token), Names: []string{id}, Text: token}
+	view := render.View{Object: render.From(jsonform.Token(id, cred.Principal, token)), Names: []string{id}, Text: token}
 	if token == "" {
 		view.Text = fmt.Sprintf("%s comes in with a certificate for %s (credential %s)", cred.Principal, cred.Certificate, id)
 	}
@@ -86,23 +85,15 @@ func (a *app) tokenListCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{},
-				Table: &render.Table{Columns: render.Cols("ID", "PRINCIPAL", "ROLES", "REACHES", "STATE", "MADE BY", "+MADE")}}
+			view := render.View{Table: &render.Table{Columns: render.Cols("ID", "PRINCIPAL", "ROLES", "REACHES", "STATE", "MADE BY", "+MADE")}}
 			for _, cred := range all {
-				view.Lines, view.Names = append(view.Lines, credentialObject(cred, now)), append(view.Names, cred.Id)
-				view.Table.Row(cred.Id, cred.Principal, strings.Join(rolesOf(cred), ","), reaches(cred), credentialState(cred, now),
+				view.Names = append(view.Names, cred.Id)
+				view.Table.Row(cred.Id, cred.Principal, strings.Join(jsonform.RolesOf(cred), ","), reaches(cred), credentialState(cred, now),
 					cred.Author, render.Time(cred.WallMs))
 			}
-			view.Object = render.Obj("credentials", view.Lines)
+			view.SetList(jsonform.Credentials(all, now), "credentials")
 			return a.out.Print(view)
 		}})
-}
-
-func rolesOf(c interface{ GetRoles() []boardpb.Role }) (words []string) {
-	for _, role := range c.GetRoles() {
-		words = append(words, roleWord(role))
-	}
-	return words
 }
 
 func reaches(c *boardpb.Credential) string {
@@ -120,37 +111,12 @@ func credentialState(c *boardpb.Credential, now int64) string {
 	switch {
 	case c.RevokedBy != "":
 		return "revoked by " + c.RevokedBy
-	case c.ExpiresTMs > 0 && c.ExpiresTMs <= now:
+	case jsonform.CredentialState(c, now) == "expired":
 		return "expired"
 	case c.ExpiresTMs > 0:
 		return "holds for " + render.Duration(c.ExpiresTMs-now)
 	}
 	return "holds"
-}
-
-func credentialObject(c *boardpb.Credential, now int64) render.Object {
-	state, _, _ := strings.Cut(credentialState(c, now), " ")
-	o := render.Obj("id", c.Id, "principal", c.Principal, "roles", slices.Clip(rolesOf(c)), "state", state)
-	o.AddSet("certificate", c.Certificate)
-	addScope(&o, c, now)
-	o.Add("author", c.Author)
-	o.AddSet("time", render.Time(c.WallMs))
-	o.AddSet("revoked_by", c.RevokedBy)
-	o.AddSet("revoked_time", render.Time(c.RevokedWallMs))
-	return o
-}
-
-// addScope says what a credential is limited to, where it is.
-func addScope(o *render.Object, c *boardpb.Credential, now int64) {
-	if len(c.Boards) > 0 {
-		o.Add("boards", c.Boards)
-	}
-	if len(c.Keys) > 0 {
-		o.Add("keys", c.Keys)
-	}
-	if c.ExpiresTMs > 0 {
-		o.Add("expires_in_ms", max(0, c.ExpiresTMs-now))
-	}
 }
 
 func (a *app) tokenRevokeCommand() *cobra.Command {
@@ -166,7 +132,7 @@ func (a *app) tokenRevokeCommand() *cobra.Command {
 			if err := c.RevokeCredential(ctx, args[0]); err != nil {
 				return forOperators(refused(err))
 			}
-			return a.out.Print(render.View{Object: render.Obj("id", args[0], "state", "revoked"), Text: "revoked " + args[0]})
+			return a.out.Print(render.View{Object: render.From(jsonform.Revoked(args[0])), Text: "revoked " + args[0]})
 		}})
 }
 
@@ -188,16 +154,13 @@ func (a *app) tokenWhoCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			roles := rolesOf(you)
-			o := render.Obj("principal", you.Principal, "roles", roles)
-			o.AddSet("acting_for", you.ActingFor)
-			o.AddSet("credential", you.Credential)
+			roles := jsonform.RolesOf(you)
+			o := render.From(jsonform.WhoAmI(you, own, now))
 			text := you.Principal + " (" + strings.Join(roles, ", ") + ")"
 			if you.ActingFor != "" {
 				text += ", acting for " + you.ActingFor
 			}
 			if own != nil {
-				addScope(&o, own, now)
 				text += ", reaches " + reaches(own) + ", " + credentialState(own, now)
 			}
 			return a.out.Print(render.View{Object: o, Text: text})

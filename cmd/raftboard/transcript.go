@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -37,7 +38,7 @@ func (a *app) postMessageCommand() *cobra.Command {
 				return err
 			}
 			o.Content = text
-			r, err := a.apply(ctx, &boardpb.Command{Op: &boardpb.Command_Post{Post: answering(o, to)}})
+			r, err := a.apply(ctx, &boardpb.Command{Op: &boardpb.Command_Post{Post: jsonform.Answering(o, to)}})
 			if err != nil {
 				return err
 			}
@@ -86,15 +87,6 @@ func (a *app) textOf(args []string, file string) (string, error) {
 	return string(raw), err
 }
 
-// answering makes a post the answer to an earlier message, or with 0 to none.
-func answering(o *boardpb.Post, to uint64) *boardpb.Post {
-	o.Under = &boardpb.Post_NoParent{NoParent: true}
-	if to > 0 {
-		o.Under = &boardpb.Post_Parent{Parent: to}
-	}
-	return o
-}
-
 func (a *app) showCommand() *cobra.Command {
 	var atRev uint64
 	var window uint32
@@ -136,10 +128,7 @@ func (a *app) showCommand() *cobra.Command {
 
 func (a *app) printSaid(got *wirepb.ProjectAnswer, rev uint64) error {
 	view := saidView(got.GetRows(), got.GetText(), "nothing was said")
-	more := exitcode.EnumWord(got.GetTruncation().String(), "TRUNCATION_")
-	view.Object = render.Obj("rev", rev, "messages", view.Lines, "truncation", more, "oldest_included", got.GetOldestIncluded())
-	view.Object.AddSet("token", got.GetToken())
-	view.Object.AddSet("text", got.GetText())
+	view.SetList(jsonform.Conversation(rev, got), "messages")
 	if got.GetOldestIncluded() > 0 && got.GetTruncation() != wirepb.Truncation_TRUNCATION_NONE {
 		a.warn("more was said before: --before %d", got.GetOldestIncluded())
 	}
@@ -148,17 +137,16 @@ func (a *app) printSaid(got *wirepb.ProjectAnswer, rev uint64) error {
 
 // saidView shows messages as a table, or as the text for an agent if there is one.
 func saidView(rows []*wirepb.ProjectRow, text, empty string) render.View {
-	view := render.View{Lines: []render.Object{}, Text: text}
+	view := render.View{Text: text}
 	table := &render.Table{Columns: render.Cols("MESSAGE", "TO", "TIME", "AUTHOR", "REPLIES", "NOTE", "SAYS"), Empty: empty}
 	for _, row := range rows {
-		m, note := row.GetMessage(), markWord(row.GetMark())
+		m, note := row.GetMessage(), jsonform.MarkWord(row.GetMark())
 		if by := row.GetSupersededBy(); by > 0 {
 			note = "superseded by " + num(by)
 		}
 		if d := row.GetDigest(); d != nil {
 			note = fmt.Sprintf("for %d to %d", d.GetFrom(), d.GetThrough())
 		}
-		view.Lines = append(view.Lines, messageObject(row))
 		view.Names = append(view.Names, num(m.GetSequence()))
 		table.Row(num(m.GetSequence()), someNum(m.GetParent()), render.Time(m.GetWallMs()), m.GetAuthor().GetId(), someNum(row.GetReplies()), note, m.GetContent())
 	}
@@ -174,64 +162,6 @@ func someNum(n uint64) string {
 		return ""
 	}
 	return num(n)
-}
-
-// messageObject is a message as JSON. That it answers none is said, not left out.
-func messageObject(row *wirepb.ProjectRow) render.Object {
-	m := row.GetMessage()
-	var parent any
-	if m.GetParent() > 0 {
-		parent = m.GetParent()
-	}
-	author := render.Obj("kind", exitcode.EnumWord(m.GetAuthor().GetKind().String(), "AUTHOR_KIND_"), "id", m.GetAuthor().GetId())
-	author.AddSet("label", m.GetAuthor().GetLabel())
-	o := render.Obj("sequence", m.GetSequence(), "parent", parent, "author", author, "content", m.GetContent(), "desk", m.GetDesk(),
-		"kind", exitcode.EnumWord(m.GetKind().String(), "MESSAGE_KIND_"), "time", render.Time(m.GetWallMs()), "rev", m.GetRev(), "replies", row.GetReplies())
-	o.AddSet("superseded_by", row.GetSupersededBy())
-	o.AddSet("archived_by", row.GetArchivedBy())
-	o.AddSet("cites", m.GetCites())
-	o.AddSet("acting_for", m.GetActingFor())
-	o.AddSet("execution", m.GetExecution())
-	addMark(&o, row.GetMark())
-	if d := row.GetDigest(); d != nil {
-		digest := render.Obj("from", d.GetFrom(), "through", d.GetThrough(), "rows", d.GetRows(), "generation", d.GetGeneration(),
-			"evidence", append([]uint64{}, d.GetEvidence()...), "pinned", append([]uint64{}, d.GetPinned()...), "produced_by", d.GetProducedBy())
-		digest.AddSet("evidence_omitted", d.GetEvidenceOmitted())
-		o.Add("digest", digest)
-	}
-	if s := row.GetSidecar(); s != nil {
-		o.Add("sidecar", sidecarObject(s))
-	}
-	return o
-}
-
-func sidecarObject(s *boardpb.Sidecar) render.Object {
-	traces, mentions, parts := []render.Object{}, []render.Object{}, []render.Raw{}
-	for _, t := range s.GetTraces() {
-		traces = append(traces, traceObject(t))
-	}
-	for _, m := range s.GetMentions() {
-		o := render.Obj("offset", m.GetOffset(), "text", m.GetText())
-		o.AddSet("name", m.GetName())
-		o.AddSet("desk", m.GetDesk())
-		o.AddSet("quiet", m.GetQuiet())
-		mentions = append(mentions, o)
-	}
-	for _, p := range s.GetParts() {
-		parts = append(parts, p)
-	}
-	o := render.Obj("traces", traces, "mentions", mentions, "parts", parts)
-	o.AddSet("sidecar_discarded", s.GetDiscarded())
-	return o
-}
-
-func traceObject(t *boardpb.Trace) render.Object {
-	o := render.Obj("offset", t.GetOffset(), "kind", exitcode.EnumWord(t.GetKind().String(), "TRACE_KIND_"))
-	o.AddSet("topic", t.GetTopic())
-	o.AddSet("target", t.GetTarget())
-	o.AddSet("cites", t.GetCites())
-	o.AddSet("text", t.GetText())
-	return o
 }
 
 func (a *app) threadsCommand() *cobra.Command {
@@ -250,17 +180,14 @@ func (a *app) threadsCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			view := render.View{Lines: []render.Object{}, Table: &render.Table{Empty: "no thread was answered",
+			view := render.View{Table: &render.Table{Empty: "no thread was answered",
 				Columns: render.Cols("THREAD", "BY", "REPLIES", "LATEST", "BY", "TIME", "BEGINS")}}
 			for _, t := range page.GetThreads() {
 				view.Names = append(view.Names, num(t.GetRoot()))
-				view.Lines = append(view.Lines, render.Obj("root", t.GetRoot(), "author", t.GetAuthor(), "opening", t.GetOpening(), "replies", t.GetReplies(),
-					"latest", t.GetLatest(), "latest_author", t.GetLatestAuthor(), "latest_time", render.Time(t.GetLatestWallMs())))
 				view.Table.Row(num(t.GetRoot()), t.GetAuthor(), num(t.GetReplies()), num(t.GetLatest()), t.GetLatestAuthor(),
 					render.Time(t.GetLatestWallMs()), strconv.Quote(t.GetOpening()))
 			}
-			view.Object = render.Obj("rev", read.Rev, "threads", view.Lines)
-			view.Object.AddSet("next", page.GetNext())
+			view.SetList(jsonform.Threads(read.Rev, page), "threads")
 			if page.GetNext() > 0 {
 				a.warn("more threads were answered earlier: --before %d", page.GetNext())
 			}

@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/view"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -45,8 +46,7 @@ func (a *app) viewCommand() *cobra.Command {
 				a.warn("nothing to show: what you wrote is left out")
 			}
 			return a.out.Print(render.View{Text: answer.GetText(), Names: answer.GetShown(),
-				Object: render.Obj("rev", read.Rev, "text", answer.GetText(), "tokens", uint64(answer.GetTokens()),
-					"shown", append([]string{}, answer.GetShown()...), "not_shown", answer.GetNotShown(), "missing_pins", answer.GetMissingPins())})
+				Object: render.From(jsonform.View(read.Rev, answer))})
 		}})
 	c.Flags().StringSliceVar(&q.Subscribe, "subscribe", nil, "the same as PATTERN, with commas; ** alone takes the role operator")
 	c.Flags().StringSliceVar(&q.Pinned, "pin", nil, "patterns whose entries come first, at most half the budget in full")
@@ -79,10 +79,10 @@ func (a *app) printPrompt(ctx context.Context, text func(board string, namespace
 		return err
 	}
 	out := "" // a board without keys has nothing to say of them
-	if settings := effective(answer.GetHead().GetSettings()); !slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) {
+	if settings := jsonform.EffectiveSettings(answer.GetHead().GetSettings()); !slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) {
 		out = text(a.g.board, settings.GetNamespaces())
 	}
-	return a.out.Print(render.View{Text: out, Object: render.Obj("board", a.g.board, "text", out)})
+	return a.out.Print(render.View{Text: out, Object: render.From(jsonform.Prompt(a.g.board, out))})
 }
 
 // toolCommand is how a host without the Go client runs what a model called.
@@ -113,9 +113,7 @@ func (a *app) toolCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
-			o := render.Obj("outcome", seen.Outcome, "text", seen.Text)
-			o.AddSet("ref", seen.Ref)
-			o.AddSet("version", seen.Version)
+			o := render.From(jsonform.Observation(seen))
 			return a.out.Print(render.View{Text: seen.Text, Object: o})
 		}})
 }

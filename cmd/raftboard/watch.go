@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // errEnough ends a stream that has shown what was asked for.
@@ -88,11 +89,11 @@ func (f *watchFlags) options(patterns []string) (client.WatchOptions, error) {
 		o.FromRev = rev
 	}
 	for _, kind := range f.kinds {
-		n, known := boardpb.Kind_value["KIND_"+strings.ToUpper(kind)]
-		if !known || n == 0 {
+		n, known := jsonform.ParseKind(kind)
+		if !known {
 			return o, exitcode.Usagef("--kinds set,append,claim,complete", "%q is no kind of event", kind)
 		}
-		o.Kinds = append(o.Kinds, boardpb.Kind(n))
+		o.Kinds = append(o.Kinds, n)
 	}
 	return o, nil
 }
@@ -142,24 +143,17 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 
 // watched prints one event, or runs the command of --exec for it.
 func (a *app) watched(ctx context.Context, f watchFlags, e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
-	var o render.Object
+	o := render.From(jsonform.Watched(e, entry, f.values, gone))
 	if e == nil {
-		o = append(render.Obj("kind", "snapshot"), entryObject(entry, f.values)...)
 		e = &boardpb.Event{Rev: entry.GetRev(), WallMs: entry.GetWallMs(), Key: entry.GetKey(), Author: entry.GetAuthor(),
 			Version: entry.GetVersion()}
-	} else {
-		o = eventObject(e)
-		if f.values && entry != nil {
-			o.Add("value", render.Raw(entry.GetValue()))
-		}
-		o.AddSet("value_gone", gone)
 	}
 	if f.exec != "" {
 		return execEvent(ctx, f.exec, o)
 	}
 	kind := "snapshot"
 	if e.GetKind() != boardpb.Kind_KIND_UNSPECIFIED {
-		kind = kindWord(e.GetKind())
+		kind = jsonform.KindWord(e.GetKind())
 	}
 	row := []render.Cell{{Text: fmt.Sprintf("%-5d", e.GetRev())}, {Text: clockTime(e.GetWallMs())},
 		{Text: fmt.Sprintf("%-13s", kind)},

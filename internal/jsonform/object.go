@@ -183,3 +183,12 @@ func AppendString(dst []byte, s string) []byte {
 	}
 	return append(dst, bytes.TrimRight(buf.Bytes(), "\n")...)
 }
+
+// Each makes an object of every item.
+func Each[T any](items []T, object func(T) Object) []Object {
+	out := make([]Object, len(items))
+	for i, item := range items {
+		out[i] = object(item)
+	}
+	return out
+}

@@ -30,3 +30,23 @@ func LeaseWord(l *boardpb.Lease) string {
 	}
 	return EnumWord(l.GetState().String(), "LEASE_STATE_")
 }
+
+// ParseKind reads the kind of an event.
+func ParseKind(word string) (boardpb.Kind, bool) {
+	return parseEnum[boardpb.Kind](boardpb.Kind_value, "KIND_", word)
+}
+
+// ParseRole reads a role.
+func ParseRole(word string) (boardpb.Role, bool) {
+	return parseEnum[boardpb.Role](boardpb.Role_value, "ROLE_", word)
+}
+
+// ParseStrategy reads the way to resolve a conflict.
+func ParseStrategy(word string) (boardpb.PhaseStrategy, bool) {
+	return parseEnum[boardpb.PhaseStrategy](boardpb.PhaseStrategy_value, "PHASE_STRATEGY_", word)
+}
+
+func parseEnum[E ~int32](values map[string]int32, prefix, word string) (E, bool) {
+	n := values[prefix+strings.ToUpper(word)]
+	return E(n), n != 0
+}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"text/template"
+
+	"raftboard/internal/jsonform"
 )
 
 // Form is a way to print.
@@ -35,6 +37,14 @@ type View struct {
 	Names  []string // for -o name
 	Table  *Table   // for people
 	Text   string   // for people, instead of a table: one line
+}
+
+// SetList makes whole the answer, and the objects in its named member the lines.
+func (v *View) SetList(whole jsonform.Object, member string) {
+	v.Object, v.Lines = From(whole), []Object{}
+	for _, line := range whole.Get(member).([]jsonform.Object) {
+		v.Lines = append(v.Lines, From(line))
+	}
 }
 
 // Printer writes answers to one place.
@@ -78,7 +88,7 @@ func (p *Printer) Print(v View) error {
 	case FormJSON:
 		return p.write(append(AppendJSON(nil, v.whole(), false), '\n'))
 	case FormYAML:
-		return p.write(appendYAML(nil, v.whole(), 0))
+		return p.write(appendYAML(nil, shared(v.whole()), 0))
 	case FormLines, FormTemplate:
 		for _, line := range lines {
 			if err := p.record(line); err != nil {
@@ -133,7 +143,7 @@ func (p *Printer) Stream(line Object, name string, columns []Column, row []Cell)
 	case FormJSON, FormLines, FormTemplate:
 		return p.record(line)
 	case FormYAML:
-		return p.write(appendYAML([]byte("---\n"), line, 0))
+		return p.write(appendYAML([]byte("---\n"), shared(line), 0))
 	case FormName:
 		return p.write([]byte(name + "\n"))
 	}
@@ -155,7 +165,7 @@ func (p *Printer) record(o Object) error {
 		return p.write(append(AppendJSON(nil, o, true), '\n'))
 	}
 	var b bytes.Buffer
-	if err := p.Template.Execute(&b, plain(o)); err != nil {
+	if err := p.Template.Execute(&b, plain(shared(o))); err != nil {
 		return fmt.Errorf("-o template: %w", err)
 	}
 	if !bytes.HasSuffix(b.Bytes(), []byte("\n")) {
@@ -172,19 +182,19 @@ func (p *Printer) write(doc []byte) error {
 // plain is an object for templates; values of the board are their JSON text.
 func plain(v any) any {
 	switch v := v.(type) {
-	case Object:
+	case jsonform.Object:
 		m := make(map[string]any, len(v))
 		for _, f := range v {
 			m[f.Name] = plain(f.Value)
 		}
 		return m
-	case []Object:
+	case []jsonform.Object:
 		out := make([]any, len(v))
 		for i, o := range v {
 			out[i] = plain(o)
 		}
 		return out
-	case Raw:
+	case jsonform.Raw:
 		return string(v)
 	}
 	return v
@@ -194,14 +204,14 @@ func plain(v any) any {
 func appendYAML(dst []byte, v any, indent int) []byte {
 	pad := strings.Repeat("  ", indent)
 	switch v := v.(type) {
-	case Object:
+	case jsonform.Object:
 		for _, f := range v {
 			dst = append(dst, pad...)
 			dst = append(dst, f.Name...)
 			dst = append(dst, ':')
 			dst = appendYAMLMember(dst, f.Value, indent)
 		}
-	case []Object:
+	case []jsonform.Object:
 		for _, o := range v {
 			item := appendYAML(nil, o, indent+1)
 			if len(item) == 0 {
@@ -219,12 +229,12 @@ func appendYAML(dst []byte, v any, indent int) []byte {
 
 func appendYAMLMember(dst []byte, v any, indent int) []byte {
 	switch inner := v.(type) {
-	case Object:
+	case jsonform.Object:
 		if len(inner) == 0 {
 			return append(dst, " {}\n"...)
 		}
 		return appendYAML(append(dst, '\n'), inner, indent+1)
-	case []Object:
+	case []jsonform.Object:
 		if len(inner) == 0 {
 			return append(dst, " []\n"...)
 		}

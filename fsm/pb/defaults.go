@@ -1,0 +1,33 @@
+package boardpb
+
+// MaxLevel is the highest feature level that this build supports.
+const MaxLevel = 2
+
+// A zero in BoardSettings stands for one of these defaults. Clients need them to show the limits of a board.
+const (
+	DefaultValueBytes      = 64 << 10
+	DefaultBoardBytes      = 64 << 20
+	DefaultHistoryVersions = 100
+	DefaultChanges         = 100_000
+	DefaultNotes           = 20_000
+	DefaultChangeAgeMs     = 7 * 86_400_000
+	DefaultTombstones      = 100_000
+	DefaultAudit           = 100_000
+	DefaultConflictNames   = 8
+	DefaultLeaseStates     = 100
+	DefaultFiles           = 100
+	DefaultFileBytes       = 16_000
+	DefaultFileLines       = 1000
+	DefaultFilesBytes      = 400_000
+	DefaultFileWrites      = 60
+	DefaultFileWindowMs    = 60_000
+	DefaultFileWaitMs      = 600_000
+)
+
+// SurfaceNames are the surfaces that a board can be without (SPEC X-9), as its settings name them.
+func SurfaceNames() map[Surface]string {
+	return map[Surface]string{
+		Surface_SURFACE_KV: "keys", Surface_SURFACE_LEASE: "leases", Surface_SURFACE_PHASE: "phases",
+		Surface_SURFACE_TRANSCRIPT: "transcript", Surface_SURFACE_FILE: "files",
+	}
+}

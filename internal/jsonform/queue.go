@@ -1,0 +1,56 @@
+package jsonform
+
+import (
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Claims is a page of leases.
+func Claims(rev uint64, rows []*wirepb.LeaseRow, more bool) Object {
+	o := Obj("rev", rev, "claims", Each(rows, Lease))
+	o.AddSet("has_more", more)
+	return o
+}
+
+// Loop is the answer to opening a loop.
+func Loop(id string, ttlMs int64) Object {
+	return Obj("outcome", "ok", "loop", id, "loop_ttl_ms", ttlMs)
+}
+
+// Unfinished counts the items that are not done, and lists them by status.
+func Unfinished(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
+	var parts []string
+	for _, status := range []struct {
+		name string
+		n    uint64
+	}{{"ready", c.GetReady()}, {"held", c.GetHeld()}, {"delayed", c.GetDelayed()}, {"blocked", c.GetBlocked()}, {"parked", c.GetParked()}} {
+		if total += status.n; status.n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", status.n, status.name))
+		}
+	}
+	return total, strings.Join(parts, ", ")
+}
+
+// ItemResult is a done item with its input and its result.
+func ItemResult(item *wirepb.ItemResult) Object {
+	o := Obj("key", item.Key, "input", Raw(item.Input), "result", Raw(item.Result), "worker", item.Worker,
+		"attempts", item.Attempts, "done_at", Time(item.DoneWallMs), "work_ms", item.WorkMs)
+	o.AddSet("result_ref", item.ResultRef)
+	o.AddSet("input_gone", item.InputGone)
+	o.AddSet("result_gone", item.ResultGone)
+	return o
+}
+
+// Purged counts what a purge removed.
+func Purged(total client.Purged, dryRun bool) Object {
+	return Obj("dry_run", dryRun, "purged", total.Items, "purged_results", total.Results, "purged_bytes", total.Bytes, "needed", total.Needed)
+}
+
+// Posted counts what became of the rows of a backlog.
+func Posted(rows int, posted client.Posted) Object {
+	return Obj("rows", rows, "posted", posted.New, "existing", posted.Existing, "different", posted.Different)
+}

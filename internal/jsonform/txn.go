@@ -1,0 +1,226 @@
+package jsonform
+
+import (
+	"encoding/json"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// The written form of a txn. Values are JSON and are kept byte for byte.
+type (
+	TxnInput struct {
+		Guards []txnGuard `json:"guards"`
+		Ops    []txnOp    `json:"ops"`
+	}
+	txnGuard struct {
+		Version *struct {
+			Key     string `json:"key"`
+			Version uint64 `json:"version"`
+		} `json:"version"`
+		Lease  *txnLease `json:"lease"`
+		Exists *string   `json:"exists"`
+		Absent *string   `json:"absent"`
+	}
+	txnLease struct {
+		Key        string `json:"key"`
+		Generation uint64 `json:"generation"`
+	}
+	txnOp struct {
+		Set      *txnWrite    `json:"set"`
+		Append   *txnWrite    `json:"append"`
+		Delete   *txnDelete   `json:"delete"`
+		Claim    *txnClaim    `json:"claim"`
+		Release  *txnLease    `json:"release"`
+		Complete *txnComplete `json:"complete"`
+		Fail     *txnFail     `json:"fail"`
+
+		PhaseWrite *txnPhaseWrite `json:"phase_write"`
+		Post       *txnPost       `json:"post"`
+
+		// Of these the messages have the written form themselves.
+		FileCreate     *boardpb.FileCreate     `json:"file_create"`
+		FileStrReplace *boardpb.FileStrReplace `json:"file_str_replace"`
+		FileInsert     *boardpb.FileInsert     `json:"file_insert"`
+		FileAppend     *boardpb.FileAppend     `json:"file_append"`
+		FileDelete     *boardpb.FileDelete     `json:"file_delete"`
+		FileRename     *boardpb.FileRename     `json:"file_rename"`
+	}
+	txnWrite struct {
+		Key        string          `json:"key"`
+		Value      json.RawMessage `json:"value"`
+		IfVersion  json.RawMessage `json:"if_version" doc:"The version that was read, or \"*\" to overwrite."`
+		Generation uint64          `json:"generation"`
+		Source     string          `json:"source"`
+		ForClaim   *txnLease       `json:"for_claim"`
+		Cites      []string        `json:"cites"`
+		Summary    string          `json:"summary"`
+	}
+	txnDelete struct {
+		Key        string `json:"key"`
+		IfVersion  uint64 `json:"if_version"`
+		Generation uint64 `json:"generation"`
+	}
+	txnClaim struct {
+		Key      string `json:"key"`
+		TTLMS    *int64 `json:"ttl_ms"`
+		Takeover bool   `json:"takeover"`
+	}
+	txnComplete struct {
+		Key        string          `json:"key"`
+		Generation uint64          `json:"generation"`
+		Result     json.RawMessage `json:"result"`
+		ResultsKey string          `json:"results_key"`
+		Cites      []string        `json:"cites"`
+	}
+	txnFail struct {
+		Key          string `json:"key"`
+		Generation   uint64 `json:"generation"`
+		Reason       string `json:"reason"`
+		RetryAfterMS int64  `json:"retry_after_ms"`
+	}
+	txnPhaseWrite struct {
+		Phase       string          `json:"phase"`
+		Patch       json.RawMessage `json:"patch"`
+		VersionRead *uint64         `json:"version_read"`
+		Generation  uint64          `json:"generation"`
+		DeleteKeys  []string        `json:"delete_keys"`
+		Replace     bool            `json:"replace"`
+		Complete    bool            `json:"complete"`
+	}
+	txnPost struct {
+		Content string   `json:"content"`
+		To      uint64   `json:"to"`
+		Desk    string   `json:"desk"`
+		Label   string   `json:"label"`
+		Cites   []string `json:"cites"`
+	}
+)
+
+// ParseTxn reads the written form.
+func ParseTxn(raw []byte) (*boardpb.Txn, *boardpb.Result) {
+	var f TxnInput
+	if bad := decodeStrict(raw, &f); bad != nil {
+		return nil, bad
+	}
+	return f.Txn()
+}
+
+// Txn makes the command, or a refusal.
+func (f *TxnInput) Txn() (*boardpb.Txn, *boardpb.Result) {
+	txn := &boardpb.Txn{}
+	for i, g := range f.Guards {
+		guard, n := g.proto()
+		if n != 1 {
+			return nil, badRequest(fmt.Sprintf("guards/%d must have exactly one of version, lease, exists, absent", i), txnForm)
+		}
+		txn.Guards = append(txn.Guards, guard)
+	}
+	for i, op := range f.Ops {
+		out, n := op.proto()
+		if n != 1 {
+			return nil, badRequest(fmt.Sprintf("ops/%d must have exactly one operation", i), txnForm)
+		}
+		if set := out.GetSet(); set != nil && op.Set.IfVersion != nil {
+			set.Overwrite = string(op.Set.IfVersion) == `"*"`
+			if !set.Overwrite && json.Unmarshal(op.Set.IfVersion, &set.IfVersion) != nil {
+				return nil, badRequest(fmt.Sprintf(`ops/%d/set/if_version must be a version or "*"`, i), txnForm)
+			}
+		}
+		txn.Ops = append(txn.Ops, out)
+	}
+	return txn, nil
+}
+
+func (l *txnLease) ref() *boardpb.LeaseRef {
+	if l == nil {
+		return nil
+	}
+	return &boardpb.LeaseRef{Key: l.Key, Generation: l.Generation}
+}
+
+// proto gives the guard and how many tests were written in it.
+func (g txnGuard) proto() (out *boardpb.Guard, n int) {
+	out = &boardpb.Guard{}
+	if g.Version != nil {
+		out.Test, n = &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: g.Version.Key, Version: g.Version.Version}}, n+1
+	}
+	if g.Lease != nil {
+		out.Test, n = &boardpb.Guard_Lease{Lease: g.Lease.ref()}, n+1
+	}
+	if g.Exists != nil {
+		out.Test, n = &boardpb.Guard_Exists{Exists: *g.Exists}, n+1
+	}
+	if g.Absent != nil {
+		out.Test, n = &boardpb.Guard_Absent{Absent: *g.Absent}, n+1
+	}
+	return out, n
+}
+
+// proto gives the operation and how many were written in it.
+func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
+	out = &boardpb.TxnOp{}
+	if w := o.Set; w != nil {
+		set := &boardpb.Set{Key: w.Key, Value: w.Value, Generation: w.Generation, Source: w.Source, ForClaim: w.ForClaim.ref(),
+			Cites: w.Cites, Summary: w.Summary}
+		out.Op, n = &boardpb.TxnOp_Set{Set: set}, n+1
+	}
+	if w := o.Append; w != nil {
+		if w.IfVersion != nil && string(w.IfVersion) != "null" {
+			return out, 0
+		}
+		out.Op, n = &boardpb.TxnOp_Append{Append: &boardpb.Append{Key: w.Key, Value: w.Value, Generation: w.Generation,
+			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary}}, n+1
+	}
+	if d := o.Delete; d != nil {
+		out.Op, n = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, IfVersion: d.IfVersion,
+			Generation: d.Generation}}, n+1
+	}
+	if c := o.Claim; c != nil {
+		out.Op, n = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover}}, n+1
+	}
+	if l := o.Release; l != nil {
+		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation}}, n+1
+	}
+	if c := o.Complete; c != nil {
+		out.Op, n = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,
+			ResultsKey: c.ResultsKey, Cites: c.Cites}}, n+1
+	}
+	if f := o.Fail; f != nil {
+		out.Op, n = &boardpb.TxnOp_Fail{Fail: &boardpb.Fail{Key: f.Key, Generation: f.Generation, Reason: f.Reason,
+			RetryAfterMs: f.RetryAfterMS}}, n+1
+	}
+	if w := o.PhaseWrite; w != nil {
+		out.Op, n = &boardpb.TxnOp_PhaseWrite{PhaseWrite: &boardpb.PhaseWrite{Phase: w.Phase, Patch: w.Patch, VersionRead: w.VersionRead,
+			Generation: w.Generation, DeleteKeys: w.DeleteKeys, Replace: w.Replace, Complete: w.Complete}}, n+1
+	}
+	if p := o.Post; p != nil {
+		post := Answering(&boardpb.Post{Content: p.Content, Desk: p.Desk, Label: p.Label, Cites: p.Cites}, p.To)
+		out.Op, n = &boardpb.TxnOp_Post{Post: post}, n+1
+	}
+	files := o.file(out)
+	return out, n + files
+}
+
+// file fills in an operation on files, and gives how many were written.
+func (o txnOp) file(out *boardpb.TxnOp) (n int) {
+	if o.FileCreate != nil {
+		out.Op, n = &boardpb.TxnOp_FileCreate{FileCreate: o.FileCreate}, n+1
+	}
+	if o.FileStrReplace != nil {
+		out.Op, n = &boardpb.TxnOp_FileStrReplace{FileStrReplace: o.FileStrReplace}, n+1
+	}
+	if o.FileInsert != nil {
+		out.Op, n = &boardpb.TxnOp_FileInsert{FileInsert: o.FileInsert}, n+1
+	}
+	if o.FileAppend != nil {
+		out.Op, n = &boardpb.TxnOp_FileAppend{FileAppend: o.FileAppend}, n+1
+	}
+	if o.FileDelete != nil {
+		out.Op, n = &boardpb.TxnOp_FileDelete{FileDelete: o.FileDelete}, n+1
+	}
+	if o.FileRename != nil {
+		out.Op, n = &boardpb.TxnOp_FileRename{FileRename: o.FileRename}, n+1
+	}
+	return n
+}
