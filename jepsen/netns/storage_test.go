@@ -176,19 +176,26 @@ func TestASlowDiskAndASmallShareOfACoreAreFelt(t *testing.T) {
 	c, _ := start(t, func(o *netns.Options) { o.PowerDisks = true })
 	cl := dial(t, c, "writer")
 	first, _ := leader(t, c)
-	quick := syncs(t, cl, 20)
 	for i := range c.Nodes() {
 		if i != first {
 			do(t, c.Disk(i, nemesis.DiskFault{Slow: 100 * time.Millisecond}))
 		}
 	}
-	slow := syncs(t, cl, 20)
+	// A slow disk freezes again and again. How many writes fit between two freezes depends on the
+	// machine, so the mean of a write says little. Most of the time must go to writes that stall.
+	var total, stalled time.Duration
+	for total < 3*time.Second {
+		took := syncs(t, cl, 1)
+		if total += took; took > 25*time.Millisecond {
+			stalled += took
+		}
+	}
 	for i := range c.Nodes() {
 		do(t, c.Disk(i, nemesis.DiskFault{}))
 	}
-	t.Logf("a write took %v, with slow disks %v", quick, slow)
-	if slow < quick+50*time.Millisecond { // other tests may share the disk: what a write takes without it is no constant
-		t.Errorf("a write took %v, and with disks that are slower by 100ms it took %v", quick, slow)
+	t.Logf("writes stalled for %v of %v", stalled, total)
+	if stalled < total/2 {
+		t.Errorf("with disks that freeze for 100ms, writes stalled for only %v of %v", stalled, total)
 	}
 	do(t, c.Starve(first, 0.05))
 	starved := syncs(t, cl, 20)
