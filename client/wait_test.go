@@ -86,7 +86,6 @@ func TestLS16AWorkerWaitsForTheNextItem(t *testing.T) {
 		next := func(ctx context.Context, opts client.ClaimOptions) (*client.Lease, *boardpb.Result, error) {
 			return l.ClaimNext(ctx, "claims/*", opts)
 		}
-		time.Sleep(20 * time.Second) // the grace after an election is for waits as for leases
 		got := <-waitFor(ctx, next, 5*time.Second)
 		if got.err != nil || got.res.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || got.after < 5*time.Second || got.after > 8*time.Second {
 			t.Errorf("nothing there: %v, %v after %v; want timeout after 5 s", got.res, got.err, got.after)

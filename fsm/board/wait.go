@@ -254,7 +254,7 @@ const (
 func expireWait(x *state.Txn, id string) {
 	number, _ := strconv.ParseUint(id, 10, 64)
 	w := x.Wait(number)
-	if w == nil || !x.Passed(w.UntilTMs) {
+	if w == nil || !x.WaitIsOver(w) {
 		return
 	}
 	if w.Files != nil {

@@ -3,8 +3,8 @@ package state
 import boardpb "raftboard/fsm/pb"
 
 // The grace after an election protects holders who could not renew. From feature level 2 on it does not
-// hold up the delays of items, which nobody renews. Such a delay may then end before deadlines that
-// stand in front of it, so delays are also in an order of their own.
+// hold up the delays of items or the ends of waits, which nobody renews. These may then end before
+// deadlines that stand in front of them, so they are also in an order of their own.
 
 // DelayEnd is the board time at which the delay of an item is over.
 func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {
@@ -14,7 +14,12 @@ func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {
 	return when(c, l.FreeTMs)
 }
 
-// delaysInGrace calls each for the delays that are over although Passed does not say so.
+// WaitIsOver tells whether the time of a wait has run out.
+func (x *Txn) WaitIsOver(w *boardpb.Wait) bool {
+	return x.Passed(w.UntilTMs) || x.AtLevel(Level2) && x.T() >= w.UntilTMs
+}
+
+// delaysInGrace calls each for the delays and waits that are over although Passed does not say so.
 func (s *State) delaysInGrace(each func(Deadline) bool) {
 	if s.T() < s.cluster.GraceUntilMs && s.AtLevel(Level2) {
 		s.delays.Ascend(Deadline{T: s.T() - GraceCapMs + 1}, func(d Deadline) bool { return d.T <= s.T() && each(d) })
@@ -26,7 +31,7 @@ func (s *State) delaysInGrace(each func(Deadline) bool) {
 func (x *Txn) DueItems(each func(Deadline) bool) {
 	more := true
 	visit := func(d Deadline) bool {
-		more = more && (d.Board != x.b.name || each(d))
+		more = more && (d.Board != x.b.name || d.Kind == DeadlineWait || each(d))
 		return more
 	}
 	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && visit(d) })

@@ -18,7 +18,7 @@ type State struct {
 
 	applied, term uint64
 	deadlines     *btree.BTreeG[Deadline]
-	delays        *btree.BTreeG[Deadline] // those of the kind DeadlineDelay once more
+	delays        *btree.BTreeG[Deadline] // those of the kinds DeadlineDelay and DeadlineWait once more
 	digests       []digestAt              // of the last entries, oldest first; Views share the array
 	garbage       garbage
 	touched       map[string]*board              // since the last publication

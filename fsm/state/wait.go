@@ -90,9 +90,11 @@ func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
 		b.wanted.loops[w.Loop] = append(b.wanted.loops[w.Loop], w.Number)
 		b.wanted.ids[waitID(w)] = w.Number
 		s.deadlines.Set(d)
+		s.delays.Set(d)
 		return
 	}
 	deadline(d)
+	s.delays.Delete(d)
 	b.wanted.next.Delete(numberKey(w.Number))
 	b.wanted.news.Delete(numberKey(w.Number))
 	delete(b.wanted.ids, waitID(w))
