@@ -64,7 +64,7 @@ func (g *gateway) authenticate(r *http.Request) (*caller.Caller, *boardpb.Result
 		return nil, refused
 	}
 	agent := r.Header.Get("Raftboard-Agent")
-	conn, actor, refused := g.node.Authenticate(r, cmp.Or(agent, "anonymous"))
+	conn, actor, refused := g.node.Authenticate(r, cmp.Or(agent, "guest"))
 	switch {
 	case refused == nil:
 		return &caller.Caller{Actor: actor, Agent: agent, Node: conn}, nil
