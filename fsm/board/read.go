@@ -213,7 +213,7 @@ type dumper struct {
 // run goes on behind a version of a key; behind all of a key if version is 0.
 func (d *dumper) run(key string, version uint64) {
 	if version > 0 {
-		if k := d.b.Key(key); k != nil && !d.items(key, k, version) {
+		if k := d.b.Key(key); k != nil && d.p.Match(key) && !d.items(key, k, version) {
 			return
 		}
 	}
