@@ -23,7 +23,7 @@ const Format = state.Format
 const LevelFormat = Format + 1
 
 // MaxLevel is the highest feature level this binary knows.
-const MaxLevel = state.Level2
+const MaxLevel = boardpb.MaxLevel
 
 // Options vary an FSM. Every function is called on the apply goroutine and must not block.
 type Options struct {

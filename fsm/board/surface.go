@@ -12,12 +12,7 @@ import (
 const surfaceLead = "without "
 
 // SurfaceNames are the surfaces that a board can be without (SPEC X-9), as its settings name them.
-func SurfaceNames() map[boardpb.Surface]string {
-	return map[boardpb.Surface]string{
-		boardpb.Surface_SURFACE_KV: "keys", boardpb.Surface_SURFACE_LEASE: "leases", boardpb.Surface_SURFACE_PHASE: "phases",
-		boardpb.Surface_SURFACE_TRANSCRIPT: "transcript", boardpb.Surface_SURFACE_FILE: "files",
-	}
-}
+func SurfaceNames() map[boardpb.Surface]string { return boardpb.SurfaceNames() }
 
 // Has refuses what belongs to a surface that a board with these settings is without, or answers nil.
 func Has(settings *boardpb.BoardSettings, surfaces ...boardpb.Surface) *boardpb.Result {

@@ -1,5 +1,7 @@
 package state
 
+import boardpb "raftboard/fsm/pb"
+
 // Numbers that change a result are constants here or settings in the log (DESIGN 10);
 // limits of admission are flags at the edge (transport/limits.go). Every node must use
 // the same ones: to change one is to change the feature level.
@@ -9,12 +11,12 @@ const (
 	MaxKeySegments         = 8
 	MaxSegmentBytes        = 64
 	MaxKeyBytes            = 256
-	MaxDepth               = 64       // of a JSON value
-	DefaultValueBytes      = 64 << 10 // bytes of a value, a setting
+	MaxDepth               = 64                        // of a JSON value
+	DefaultValueBytes      = boardpb.DefaultValueBytes // bytes of a value, a setting
 	MaxValueBytes          = 1 << 20
-	DefaultBoardBytes      = 64 << 20 // bytes of live state of a board, a setting
+	DefaultBoardBytes      = boardpb.DefaultBoardBytes // bytes of live state of a board, a setting
 	MaxBoardBytes          = 1 << 30
-	DefaultHistoryVersions = 100 // versions kept of a set-like key, a setting
+	DefaultHistoryVersions = boardpb.DefaultHistoryVersions // versions kept of a set-like key, a setting
 	MaxHistoryVersions     = 10_000
 	MaxText                = 512 // bytes of a source, a reason, a purpose
 	MaxSummary             = 200 // characters of a summary
@@ -50,7 +52,7 @@ const (
 	GrantsPerCommit      = 64 // to claims that waited
 	MaxPartialRefs       = 16
 	MaxUntold            = 64
-	DefaultConflictNames = 8 // principals whose conflicts on a key are counted, a setting
+	DefaultConflictNames = boardpb.DefaultConflictNames // principals whose conflicts on a key are counted, a setting
 	MaxConflictNames     = 64
 
 	DefaultPriority = 5
@@ -87,49 +89,49 @@ const (
 	ExpiriesPerEntry   = 256
 	ClaimScan          = 1024
 	NotesPerSecond     = 10
-	MaxPhaseBytes      = 1 << 20   // of the data of a phase; one write brings as much as a value may have
-	PhaseVersions      = 100       // of a phase's data that are kept, for three-way merges
-	MaxPhases          = 1024      // of a board
-	MaxExecutions      = 1024      // of a board that are remembered
-	MaxPhaseList       = 64        // phases of one define; dependencies, expected keys, inputs of one phase
-	MaxPhaseDeletes    = 256       // keys that one write deletes
-	DefaultPhaseMs     = 1_800_000 // lock of a phase
-	LeaseBytes         = 256       // counted for a lease record
-	DefaultLeaseStates = 100       // of a lease record that are kept, with the one that is now; a setting
+	MaxPhaseBytes      = 1 << 20                    // of the data of a phase; one write brings as much as a value may have
+	PhaseVersions      = 100                        // of a phase's data that are kept, for three-way merges
+	MaxPhases          = 1024                       // of a board
+	MaxExecutions      = 1024                       // of a board that are remembered
+	MaxPhaseList       = 64                         // phases of one define; dependencies, expected keys, inputs of one phase
+	MaxPhaseDeletes    = 256                        // keys that one write deletes
+	DefaultPhaseMs     = 1_800_000                  // lock of a phase
+	LeaseBytes         = 256                        // counted for a lease record
+	DefaultLeaseStates = boardpb.DefaultLeaseStates // of a lease record that are kept, with the one that is now; a setting
 	MaxLeaseStates     = 10_000
 	ResultsReserve     = 8       // results of finished items may fill this fraction above the cap
 	MaxTxnValues       = 1 << 20 // bytes of values in the answer to a txn
 	CompactPerWrite    = 1024    // old versions one write may push out of a full board
 
-	DefaultChanges     = 100_000 // changes kept in a feed, a setting
-	DefaultNotes       = 20_000  // notes, a setting
-	DefaultChangeAgeMs = 7 * 86_400_000
+	DefaultChanges     = boardpb.DefaultChanges // changes kept in a feed, a setting
+	DefaultNotes       = boardpb.DefaultNotes   // notes, a setting
+	DefaultChangeAgeMs = boardpb.DefaultChangeAgeMs
 	MaxChanges         = 10_000_000
 	MaxNotes           = 1_000_000
 	MaxChangeAgeMs     = 10 * 365 * 86_400_000
-	MaxEvents          = 30_720_000 // that all boards which are set to keep more than the default keep together
-	DefaultTombstones  = 100_000    // a setting
+	MaxEvents          = 30_720_000                // that all boards which are set to keep more than the default keep together
+	DefaultTombstones  = boardpb.DefaultTombstones // a setting
 	MaxTombstones      = 1_000_000
-	DefaultAudit       = 100_000 // records of the audit of phases, a setting
+	DefaultAudit       = boardpb.DefaultAudit // records of the audit of phases, a setting
 	MaxAudit           = 1_000_000
 	MaxAuditKeys       = 1 << 10 // bytes of keys in one of them
 	MaxLeaderships     = 100
 	DigestsKept        = 1024
 
-	MaxPathDepth        = 8   // components below the root of shared files
-	DefaultFiles        = 100 // of a board, a setting as all that follow
+	MaxPathDepth        = 8                    // components below the root of shared files
+	DefaultFiles        = boardpb.DefaultFiles // of a board, a setting as all that follow
 	MaxFiles            = 1000
-	DefaultFileBytes    = 16_000  // of one
-	MaxFileBytes        = 1 << 18 // so that old and new text fit into one request, and a view into one answer
-	DefaultFileLines    = 1000    // of one
+	DefaultFileBytes    = boardpb.DefaultFileBytes // of one
+	MaxFileBytes        = 1 << 18                  // so that old and new text fit into one request, and a view into one answer
+	DefaultFileLines    = boardpb.DefaultFileLines // of one
 	MaxFileLines        = 100_000
-	DefaultFilesBytes   = 400_000 // of all
+	DefaultFilesBytes   = boardpb.DefaultFilesBytes // of all
 	MaxFilesBytes       = 64 << 20
-	DefaultFileWrites   = 60 // of one member within the window
+	DefaultFileWrites   = boardpb.DefaultFileWrites // of one member within the window
 	MaxFileWrites       = 1000
-	DefaultFileWindowMs = 60_000
+	DefaultFileWindowMs = boardpb.DefaultFileWindowMs
 	MaxFileWindowMs     = 3_600_000
-	DefaultFileWaitMs   = 600_000 // for news of files and members
+	DefaultFileWaitMs   = boardpb.DefaultFileWaitMs // for news of files and members
 	MaxFileWaitMs       = 3_600_000
 	MaxDeletedFiles     = 1000   // that are remembered
 	MaxFileChanges      = 10_000 // steps of the files' history
