@@ -92,7 +92,7 @@ func mayImport() map[string][]string {
 		"fsm/pb":          {},
 		"fsm/state":       {"fsm/pb"},
 		"fsm/board":       {"fsm/pb", "fsm/state"},
-		"fsm/view":        {"fsm/pb", "fsm/state"},
+		"fsm/view":        {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":       {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/transcript":  {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/files":       {"fsm/pb", "fsm/state", "fsm/board"},
@@ -159,7 +159,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm") {
+		if s.test || !within(s.dir, "fsm", "internal/fence") {
 			continue
 		}
 		for _, path := range s.imports() {

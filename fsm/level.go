@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -11,7 +12,7 @@ import (
 // RequiredLevel is the feature level that a command needs. The leader does not propose it below that
 // level, because an older node would stop at a new operation and ignore a new field.
 func RequiredLevel(c *boardpb.Command) uint32 {
-	if needsLevel2(c) {
+	if needsLevel2(c) || board.WritesByFileID(c) {
 		return state.Level2
 	}
 	return 1
@@ -41,6 +42,8 @@ func needsLevel2(c *boardpb.Command) bool {
 		return o.Claim.GetConfirmMs() != 0
 	case *boardpb.Command_ClaimNext:
 		return o.ClaimNext.GetConfirmMs() != 0
+	case *boardpb.Command_FileWait:
+		return o.FileWait.GetStay()
 	case *boardpb.Command_Release:
 		return o.Release.GetRefund()
 	case *boardpb.Command_LoopKeepalive:

@@ -56,7 +56,7 @@ func fileOperation(cmd *boardpb.Command, verb string, c *call) {
 	case "file.notice":
 		cmd.Op = &boardpb.Command_FileNotice{FileNotice: &boardpb.FileNotice{}}
 	case "file.wait":
-		o := &boardpb.FileWait{WaitMs: c.optMs("wait"), AfterRev: c.number("after")}
+		o := &boardpb.FileWait{WaitMs: c.optMs("wait"), AfterRev: c.number("after"), Stay: c.flag("stay")}
 		for len(c.words) > 0 {
 			o.Watch = append(o.Watch, path("path"))
 		}

@@ -46,7 +46,7 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 
 func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	c, refused := board.ContentOf(b, board.ContentQuery{Ref: q.Key, FromLine: q.FromLine, ToLine: q.ToLine,
-		FromByte: q.FromByte, ToByte: q.ToByte, LimitBytes: q.LimitBytes})
+		FromByte: q.FromByte, ToByte: q.ToByte, LimitBytes: q.LimitBytes, Itemized: q.Itemized})
 	if refused != nil {
 		return board.Explain(refused)
 	}
@@ -62,7 +62,7 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 		out.Marks, out.MarksOmitted = firstMarks(board.Marks(b, c.Entries...))
 	}
 	part := view.Part{Key: q.Key, Text: c.Text, Entries: c.Entries, From: c.From, To: c.To, Bytes: c.Bytes, Lines: c.Lines,
-		Cut: out.Truncated}
+		Cut: out.Truncated, Shown: c.Shown, Items: c.Items}
 	if out.Text, refused = view.Content(b, part, q.Nonce); refused != nil {
 		return board.Explain(refused)
 	}

@@ -58,7 +58,8 @@ func (s *service) fileStatus(ctx context.Context, c *boardpb.Command) *boardpb.F
 func members(b *state.Board, answer *wirepb.ReadResponse) {
 	out := &wirepb.MembersAnswer{}
 	for _, row := range files.Members(b) {
-		out.Members = append(out.Members, &wirepb.MemberRow{Member: row.Member, NotifyUnwired: row.NotifyUnwired, ToolsUnwired: row.ToolsUnwired})
+		out.Members = append(out.Members, &wirepb.MemberRow{Member: row.Member, NotifyUnwired: row.NotifyUnwired, ToolsUnwired: row.ToolsUnwired,
+			LastSeenWallMs: row.LastSeenWallMs})
 	}
 	answer.Answer = &wirepb.ReadResponse_Members{Members: out}
 }

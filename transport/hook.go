@@ -101,7 +101,17 @@ func (s *service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 	if slices.ContainsFunc(c.GetTxn().GetOps(), func(o *boardpb.TxnOp) bool { return editsFile(board.Alone(c, o)) }) {
 		return &boardpb.Hooked{Rejected: "the rules of this node see whole files: in a txn write them with file_create, or edit them by a command alone"}
 	}
-	h, op := &boardpb.Hooked{}, chosen(c)
+	if c.GetTxn() != nil && board.WritesByFileID(c) {
+		return &boardpb.Hooked{Rejected: "the rules of this node see the paths of files: in a txn name a file by its path, not by its id"}
+	}
+	// A rule about a path must bind a write by id too. The hook sees the path, and is asked again if the file moves.
+	number := board.WrittenFileID(c)
+	h, op := &boardpb.Hooked{Edits: number > 0}, chosen(c)
+	if number > 0 && b != nil {
+		if f := b.File(number); f != nil && !f.Deleted {
+			c, h.FileRev, h.Incarnation = board.WithFilePath(c, f.Path), f.Rev, b.Incarnation()
+		}
+	}
 	said := c.ProtoReflect().Get(op).Message()
 	e := &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: string(op.Name()),
 		Message: said.Interface(), Texts: textsOf(nil, "", said)}

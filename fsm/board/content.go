@@ -22,6 +22,7 @@ type ContentQuery struct {
 	FromLine, ToLine uint64 // the first line is 1, the last one named belongs to it; 0: from the first, to the last
 	FromByte, ToByte uint64 // the first byte is 0, ToByte is the first one left out; 0: to the end
 	LimitBytes       uint32 // 0: 16 KiB; at most 256 KiB
+	Itemized         bool   // fill in Content.Items, and end the part where their labels reach 16 KiB
 }
 
 // Content is a part of what a key says: the bytes From up to To of all Bytes there are. A part
@@ -30,6 +31,7 @@ type Content struct {
 	Text     string
 	Entries  []*boardpb.Entry // what it is made of, oldest first; none: the key has no value
 	Shown    []*boardpb.Entry // those of them that Text shows a part of
+	Items    []string         // if asked for: the part of Text that belongs to each of Shown
 	From, To uint64
 	Wanted   uint64 // where what was asked for ends; above To it was cut
 	Bytes    uint64
@@ -70,7 +72,35 @@ func ContentOf(b *state.Board, q ContentQuery) (*Content, *boardpb.Result) {
 		limit = min(uint64(q.LimitBytes), contentMost)
 	}
 	c.take(from, to, max(limit, utf8.UTFMax))
+	if q.Itemized && len(c.Entries) > 1 {
+		c.itemize()
+	}
 	return c, nil
+}
+
+// labelBytes is about what an item's label takes for its time, its version and the fixed words.
+const labelBytes = 64
+
+// itemize splits Text by item. Labels can be far longer than their items, so they have a budget of their own.
+func (c *Content) itemize() {
+	c.Shown = nil
+	start, labels := uint64(0), 0
+	for _, e := range c.Entries {
+		end := start + uint64(len(textOf(e.Value)))
+		from, to := max(start, c.From), min(end, c.To)
+		// An empty item belongs to the part that has the line break after it, or else to the last part.
+		if from < to || start == end && from == to && (to < c.To || c.To == c.Wanted) {
+			if labels >= contentDefault && from < c.To {
+				c.Text, c.To = c.Text[:from-c.From], from
+				return
+			}
+			labels += labelBytes + len(e.Key) + len(e.Author) + len(e.Source) + len(e.Summary)
+			c.Shown, c.Items = append(c.Shown, e), append(c.Items, c.Text[from-c.From:to-c.From])
+		}
+		if start = end + 1; start > c.To {
+			return
+		}
+	}
 }
 
 // contentEntries are what a content is made of.

@@ -55,6 +55,9 @@ func put(x *state.Txn, w write) *boardpb.Result {
 	}
 	if !w.append {
 		if r := checkVersion(x, w.key, w.ifVersion, w.overwrite); r != nil {
+			if space.Mode == boardpb.Mode_MODE_ONCE && r.Version > 0 && x.AtLevel(state.Level2) {
+				r.Field = fieldOnce // no version will do
+			}
 			return r
 		}
 	}

@@ -117,12 +117,13 @@ func checkFileView(o *boardpb.FileView) *boardpb.Result {
 	return nil
 }
 
-// checkPath: what is written is a file or a directory below the root.
+// checkPath: what is written is a file or a directory below the root, or a file by its id.
 func checkPath(field, path string) *boardpb.Result {
 	why := state.CheckPath(path)
-	if _, id := state.ParseFileID(path); id {
-		why = "is an id, which is for viewing only"
-	} else if path == state.FilesRoot {
+	if _, id := state.ParseFileID(path); id && field != FieldNewPath {
+		return nil
+	}
+	if path == state.FilesRoot {
 		why = "is the root itself"
 	}
 	if why != "" {
@@ -170,13 +171,16 @@ func filesNamed(r *boardpb.Result) string {
 func explainFile(r *boardpb.Result) (message, hint string) {
 	switch r.Code {
 	case boardpb.Code_CODE_NO_MATCH:
+		if r.Author != "" {
+			return "old_str is not in the file" + changedSinceViewed(r), "view it again, and go on with what you find"
+		}
 		return "old_str is not in the file", "view the file: white space and line breaks count"
 	case boardpb.Code_CODE_MULTIPLE_MATCHES:
 		lines := strings.Trim(strings.ReplaceAll(fmt.Sprint(r.File.GetNumbers()), " ", ", "), "[]")
 		if len(r.File.GetNumbers()) == state.ListedFiles {
 			lines += " and perhaps more"
 		}
-		return "old_str is in the file more than once: it begins on line " + lines, "take more of the text around it"
+		return "old_str is in the file more than once: it begins on line " + lines + changedSinceViewed(r), "take more of the text around it"
 	case boardpb.Code_CODE_IS_DIRECTORY:
 		return "there is a directory at this path, not a file", "name a file in it; view it to see which there are"
 	case boardpb.Code_CODE_PATH_CONFLICT:
@@ -194,6 +198,14 @@ func explainFile(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%d writes of files by one member within the window are the most there can be", r.Limit), "wait " + span(r.RetryAfterMs) + ", then write again"
 	}
 	return CodeName(r.Code), ""
+}
+
+// changedSinceViewed names who changed a file under a replacement that failed, or is "".
+func changedSinceViewed(r *boardpb.Result) string {
+	if r.Author == "" {
+		return ""
+	}
+	return fmt.Sprintf("; %s changed since you viewed it, by %s", strings.TrimPrefix(r.Key, "file:"), r.Author)
 }
 
 // refusedFile is the note of an operation on files that was refused (SPEC SM-46), or nil. It never

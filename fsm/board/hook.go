@@ -34,6 +34,11 @@ func Outdated(x *state.Txn) *boardpb.Result {
 		return nil
 	}
 	f := x.FileAt(op.GetPath())
+	if number := WrittenFileID(c); number > 0 {
+		if f = x.File(number); f.GetDeleted() {
+			return nil // the write is refused as not found
+		}
+	}
 	if f.GetRev() == c.Hooked.FileRev && (f == nil || c.Hooked.Incarnation == x.Incarnation()) {
 		return nil
 	}

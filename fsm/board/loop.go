@@ -51,6 +51,7 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 		Floor: 1, State: active,
 	}
 	x.PutLoop(l)
+	markPresent(x, principal)
 	x.SkipEndedMembers(l.Id)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_LOOP_OPEN, Surface: boardpb.Surface_SURFACE_LOOP, Holder: principal, Loop: l.Id, Label: o.Label})
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Loop: l.Id, TtlMs: ttl}
@@ -113,6 +114,9 @@ func letGo(x *state.Txn, me string, ref *boardpb.LeaseRef) {
 // wake makes a loop live from now for its ttl. A loop that is checked for already keeps
 // that check: it is a lower bound, and is moved when it comes.
 func wake(x *state.Txn, l *boardpb.Loop) {
+	if l.State != active {
+		markPresent(x, l.Principal)
+	}
 	l.State = active
 	if l.CheckTMs == 0 {
 		l.CheckTMs = x.T() + l.TtlMs
@@ -180,6 +184,7 @@ func endLoop(x *state.Txn, l *boardpb.Loop, why string) {
 		kind = boardpb.Kind_KIND_LOOP_CLOSE
 	}
 	x.Emit(&boardpb.Event{Kind: kind, Surface: boardpb.Surface_SURFACE_LOOP, Holder: l.Principal, Loop: l.Id, Label: l.Label, Reason: why})
+	markGone(x, l, why != "closed")
 }
 
 func endedLoop(x *state.Txn, l *boardpb.Loop, why string) *boardpb.Loop {

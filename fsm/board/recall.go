@@ -122,6 +122,9 @@ func recallFile(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Re
 	default:
 		r.File.Member = state.Principal(c.Actor)
 	}
+	if k.Code == boardpb.Code_CODE_NO_MATCH || k.Code == boardpb.Code_CODE_MULTIPLE_MATCHES {
+		r.Author, r.Holder = k.Who, ""
+	}
 	if k.Code == boardpb.Code_CODE_RATE_LIMITED {
 		r.RetryAfterMs, r.ExpiresTMs, r.ExpiresInMs = max(0, k.ExpiresTMs-x.T()), 0, 0
 	}

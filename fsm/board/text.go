@@ -104,6 +104,9 @@ func explainConflict(r *boardpb.Result) (message, hint string) {
 	if r.Field == FieldToken {
 		return "this was committed before, or the conversation was begun anew", "ask for the delta again: it shows what is new since"
 	}
+	if r.Field == fieldOnce {
+		return fmt.Sprintf("%s exists at version %d (by %s), and is written once", r.Key, r.Version, r.Author), "leave it as it is; only an operator may delete it"
+	}
 	guard := ""
 	if r.FailedGuard != nil {
 		guard = fmt.Sprintf("guard %d: ", *r.FailedGuard)

@@ -38,6 +38,13 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	if r := board.FileFenced(x); r != nil {
 		return r
 	}
+	if number := board.WrittenFileID(c); number > 0 {
+		f := x.File(number)
+		if f == nil || f.Deleted { // another file may have its path by now
+			return missing(state.FileKey(number))
+		}
+		c = board.WithFilePath(c, f.Path)
+	}
 	board.EmitFile(x, &boardpb.Event{Kind: boardpb.Kind_KIND_SENT}) // a refusal discards it, and is noted itself
 	switch o := c.Op.(type) {
 	case *boardpb.Command_FileCreate:

@@ -26,11 +26,11 @@ func memberStart(x *state.Txn, o *boardpb.MemberStart) *boardpb.Result {
 	switch {
 	case m == nil:
 		return noRoom()
-	case m.State == running && m.Polls == o.Polls:
+	case m.State == running && m.Polls == o.Polls && !m.Gone:
 		return &boardpb.Result{Outcome: ok, Key: board.MemberKey(name), Renewed: true}
 	}
 	m.State, m.Polls, m.Status, m.EndedWallMs = running, o.Polls, "", 0
-	m.StartedWallMs = x.Wall()
+	m.StartedWallMs, m.Gone, m.GoneRev = x.Wall(), false, 0
 	x.PutMember(m)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_MEMBER_START, Surface: boardpb.Surface_SURFACE_FILE, Holder: name})
 	return &boardpb.Result{Outcome: ok, Key: board.MemberKey(name)}
@@ -49,6 +49,7 @@ func memberEnd(x *state.Txn, o *boardpb.MemberEnd) *boardpb.Result {
 	}
 	m := state.CloneMember(old)
 	m.State, m.Status, m.EndedWallMs, m.EndedRev = ended, o.Status, x.Wall(), x.Rev()
+	m.Gone, m.GoneRev = false, 0
 	x.PutMember(m)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_MEMBER_END, Surface: boardpb.Surface_SURFACE_FILE, Holder: name, Reason: o.Status})
 	return &boardpb.Result{Outcome: ok, Key: board.MemberKey(name)}
@@ -83,15 +84,21 @@ func instructions(x *state.Txn) *boardpb.Result {
 
 // MemberRow is a member with what is wrong with how its host runs it.
 type MemberRow struct {
-	Member        *boardpb.Member
-	NotifyUnwired bool // it makes turns with news, and nobody asks for its notices
-	ToolsUnwired  bool // it runs, and never asked for its tools
+	Member         *boardpb.Member
+	NotifyUnwired  bool  // it makes turns with news, and nobody asks for its notices
+	ToolsUnwired   bool  // it runs, and never asked for its tools
+	LastSeenWallMs int64 // its last call in a loop or on a file; 0: not known
 }
 
 // Members lists who works with the board's files, by name: those of the roster too who have not
 // begun.
 func Members(b *state.Board) (rows []MemberRow) {
 	waits := slices.Clone(b.Settings().GetFiles().GetMembers())
+	lastCall := map[string]int64{}
+	b.Loops(func(_ string, l *boardpb.Loop) bool {
+		lastCall[l.Principal] = max(lastCall[l.Principal], board.LastCallWallMs(b, l))
+		return true
+	})
 	b.Members(func(m *boardpb.Member) bool {
 		if i := slices.Index(waits, m.Name); i >= 0 {
 			waits = slices.Delete(waits, i, i+1)
@@ -100,7 +107,8 @@ func Members(b *state.Board) (rows []MemberRow) {
 				m.State = pending
 			}
 		}
-		rows = append(rows, MemberRow{Member: m, NotifyUnwired: m.State == running && !m.Polls && m.DeafTurns >= deafAfter, ToolsUnwired: m.State == running && !m.Instructed})
+		rows = append(rows, MemberRow{Member: m, NotifyUnwired: m.State == running && !m.Polls && m.DeafTurns >= deafAfter, ToolsUnwired: m.State == running && !m.Instructed,
+			LastSeenWallMs: max(m.SeenWallMs, lastCall[m.Name])})
 		return true
 	})
 	for _, name := range waits {

@@ -32,7 +32,7 @@ func wait(x *state.Txn, o *boardpb.FileWait) *boardpb.Result {
 	r := newsOf(x, loop, board.Caller(x), o, known)
 	switch {
 	case r != nil:
-	case allWait(x, loop):
+	case !o.Stay && allWait(x, loop):
 		r = woken(nobodyActive)
 		release(x)
 	case o.WaitMs == 0:
@@ -69,10 +69,12 @@ func Wake(x *state.Txn) {
 	}
 }
 
-// release ends all waits, because whoever waits waits for another who does.
+// release ends all waits but those that stay for latecomers, because whoever waits waits for another who does.
 func release(x *state.Txn) {
 	for _, w := range x.WaitForNews() {
-		board.Conclude(x, w, woken(nobodyActive))
+		if !w.Files.Stay {
+			board.Conclude(x, w, woken(nobodyActive))
+		}
 	}
 }
 
@@ -94,16 +96,16 @@ func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uin
 		return woken(ownEnded)
 	}
 	told := x.FileSeen(loop).GetEndedRev()
-	names, last := endedBetween(x, principal, told, x.Rev())
+	names, gone, last := leftBetween(x, principal, told, x.Rev())
 	files := unseenOf(x, loop, o.Watch)
 	refs, all := x.Changes(o, loop, known, x.Rev())
-	if len(names)+len(files)+len(refs) == 0 && all {
+	if len(names)+len(gone)+len(files)+len(refs) == 0 && all {
 		return nil
 	}
 	r := woken(changed)
 	r.Got, r.Next = uint64(len(files)), told
 	r.File.Numbers, r.File.Ended, r.File.Changed, r.File.More = files[:min(len(files), state.ListedFiles)], names, refs, !all
-	if len(names) > 0 {
+	if r.File.Gone = gone; last > 0 {
 		x.TellEnded(loop, last)
 	}
 	return r
@@ -112,7 +114,7 @@ func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uin
 // newsAgain completes an answer that is given again: who ended and what else changed is not kept, but
 // on the board.
 func newsAgain(x *state.Txn, o *boardpb.FileWait, r *boardpb.Result) {
-	r.File.Ended, _ = endedBetween(x, board.Caller(x), r.Next, r.Rev)
+	r.File.Ended, r.File.Gone, _ = leftBetween(x, board.Caller(x), r.Next, r.Rev)
 	if r.Field != changed {
 		return
 	}
@@ -141,6 +143,20 @@ func unseenOf(x *state.Txn, loop string, watch []string) (numbers []uint64) {
 		}
 	}
 	return numbers
+}
+
+// leftBetween adds to endedBetween the members whose last loop timed out. It lists all of those, because
+// they can share a rev, and a loop remembers only up to which rev it was told.
+func leftBetween(x *state.Txn, me string, from, to uint64) (names []*boardpb.MemberEnded, gone []string, last uint64) {
+	if names, last = endedBetween(x, me, from, to); len(names) == state.ListedFiles {
+		to = last // the next answer continues from there
+	}
+	x.Members(func(m *boardpb.Member) {
+		if m.Name != me && m.GoneRev > from && m.GoneRev <= to {
+			gone, last = append(gone, m.Name), max(last, m.GoneRev)
+		}
+	})
+	return names, gone, last
 }
 
 // endedBetween are other members who ended behind one rev and up to another, who ended first before

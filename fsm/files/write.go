@@ -71,6 +71,10 @@ func strReplace(x *state.Txn, o *boardpb.FileStrReplace) *boardpb.Result {
 	}
 	text, r := replaced(f, o)
 	if r != nil {
+		loop := x.Command().Loop
+		if state.SeenVersion(x.FileSeen(loop), f.Number) > 0 && !sees(x, f) && x.AtLevel(state.Level2) {
+			_, r.Author = byOthers(f, loop)
+		}
 		return r
 	}
 	return store(x, f, f.Path, text, boardpb.FileOp_FILE_OP_STR_REPLACE)

@@ -695,6 +695,7 @@ type FileWait struct {
 	Watch         []string               `protobuf:"bytes,1,rep,name=watch,proto3" json:"watch,omitempty"`                        // paths, also of files to come, directories, or ids; kv:PATTERN, lease:PATTERN, phase:ID, desk:NAME; none: every file
 	WaitMs        int64                  `protobuf:"varint,2,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`       // 0: answer at once; the board's max_wait_ms ends it earlier
 	AfterRev      uint64                 `protobuf:"varint,3,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // up to where the caller knows what is no file; 0: up to now
+	Stay          bool                   `protobuf:"varint,4,opt,name=stay,proto3" json:"stay,omitempty"`                         // keep waiting when nobody is at work (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -748,6 +749,13 @@ func (x *FileWait) GetAfterRev() uint64 {
 		return x.AfterRev
 	}
 	return 0
+}
+
+func (x *FileWait) GetStay() bool {
+	if x != nil {
+		return x.Stay
+	}
+	return false
 }
 
 // MemberStart says that a member works on the board, MemberEnd that it ended, and how.
@@ -1229,6 +1237,10 @@ type Member struct {
 	IdleMs        int64                  `protobuf:"varint,27,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`      // how long each of its loops waited, one at least for news
 	Idle          bool                   `protobuf:"varint,28,opt,name=idle,proto3" json:"idle,omitempty"`                        // so it is now
 	IdleTMs       int64                  `protobuf:"varint,29,opt,name=idle_t_ms,json=idleTMs,proto3" json:"idle_t_ms,omitempty"` // since then
+	// Feature level 2.
+	Gone          bool   `protobuf:"varint,30,opt,name=gone,proto3" json:"gone,omitempty"`                                 // it is running, and its last active loop has ended
+	GoneRev       uint64 `protobuf:"varint,31,opt,name=gone_rev,json=goneRev,proto3" json:"gone_rev,omitempty"`            // the commit in which that loop timed out; 0: it was closed
+	SeenWallMs    int64  `protobuf:"varint,32,opt,name=seen_wall_ms,json=seenWallMs,proto3" json:"seen_wall_ms,omitempty"` // its last file operation, or the last call of that loop
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1441,6 +1453,27 @@ func (x *Member) GetIdle() bool {
 func (x *Member) GetIdleTMs() int64 {
 	if x != nil {
 		return x.IdleTMs
+	}
+	return 0
+}
+
+func (x *Member) GetGone() bool {
+	if x != nil {
+		return x.Gone
+	}
+	return false
+}
+
+func (x *Member) GetGoneRev() uint64 {
+	if x != nil {
+		return x.GoneRev
+	}
+	return 0
+}
+
+func (x *Member) GetSeenWallMs() int64 {
+	if x != nil {
+		return x.SeenWallMs
 	}
 	return 0
 }
@@ -1717,6 +1750,7 @@ type FileAnswer struct {
 	Ended         []*MemberEnded         `protobuf:"bytes,12,rep,name=ended,proto3" json:"ended,omitempty"`            // since the loop was told last; at most 10
 	Changed       []string               `protobuf:"bytes,13,rep,name=changed,proto3" json:"changed,omitempty"`        // refs of what else a wait watched; at most 10
 	More          bool                   `protobuf:"varint,14,opt,name=more,proto3" json:"more,omitempty"`             // more of that changed, or too much to look through: read it again
+	Gone          []string               `protobuf:"bytes,15,rep,name=gone,proto3" json:"gone,omitempty"`              // members whose last loop timed out since the loop was told last; they may return
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1847,6 +1881,13 @@ func (x *FileAnswer) GetMore() bool {
 		return x.More
 	}
 	return false
+}
+
+func (x *FileAnswer) GetGone() []string {
+	if x != nil {
+		return x.Gone
+	}
+	return nil
 }
 
 type MemberEnded struct {
@@ -2087,11 +2128,12 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"generation\"\f\n" +
 	"\n" +
 	"FileNotice\"\x12\n" +
-	"\x10FileInstructions\"V\n" +
+	"\x10FileInstructions\"j\n" +
 	"\bFileWait\x12\x14\n" +
 	"\x05watch\x18\x01 \x03(\tR\x05watch\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x12\x1b\n" +
-	"\tafter_rev\x18\x03 \x01(\x04R\bafterRev\"7\n" +
+	"\tafter_rev\x18\x03 \x01(\x04R\bafterRev\x12\x12\n" +
+	"\x04stay\x18\x04 \x01(\bR\x04stay\"7\n" +
 	"\vMemberStart\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05polls\x18\x02 \x01(\bR\x05polls\"7\n" +
@@ -2133,7 +2175,7 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x14\n" +
 	"\x05files\x18\x02 \x03(\x04R\x05files\x12\x1a\n" +
 	"\bversions\x18\x03 \x03(\x04R\bversions\x12\x1b\n" +
-	"\tended_rev\x18\x04 \x01(\x04R\bendedRev\"\x92\x06\n" +
+	"\tended_rev\x18\x04 \x01(\x04R\bendedRev\"\xe3\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\vwrites_t_ms\x18\x02 \x03(\x03R\twritesTMs\x12 \n" +
@@ -2166,7 +2208,11 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\await_ms\x18\x1a \x01(\x03R\x06waitMs\x12\x17\n" +
 	"\aidle_ms\x18\x1b \x01(\x03R\x06idleMs\x12\x12\n" +
 	"\x04idle\x18\x1c \x01(\bR\x04idle\x12\x1a\n" +
-	"\tidle_t_ms\x18\x1d \x01(\x03R\aidleTMs\">\n" +
+	"\tidle_t_ms\x18\x1d \x01(\x03R\aidleTMs\x12\x12\n" +
+	"\x04gone\x18\x1e \x01(\bR\x04gone\x12\x19\n" +
+	"\bgone_rev\x18\x1f \x01(\x04R\agoneRev\x12 \n" +
+	"\fseen_wall_ms\x18  \x01(\x03R\n" +
+	"seenWallMs\">\n" +
 	"\x0eMemberRefusals\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"\xd4\x01\n" +
@@ -2189,7 +2235,7 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\twindow_ms\x18\x06 \x01(\rR\bwindowMs\x12\x19\n" +
 	"\bany_rate\x18\a \x01(\bR\aanyRate\x12\x18\n" +
 	"\amembers\x18\b \x03(\tR\amembers\x12\x1e\n" +
-	"\vmax_wait_ms\x18\t \x01(\rR\tmaxWaitMs\"\xaf\x03\n" +
+	"\vmax_wait_ms\x18\t \x01(\rR\tmaxWaitMs\"\xc3\x03\n" +
 	"\n" +
 	"FileAnswer\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1b\n" +
@@ -2206,7 +2252,8 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x05woken\x18\v \x01(\bR\x05woken\x125\n" +
 	"\x05ended\x18\f \x03(\v2\x1f.raftboard.board.v1.MemberEndedR\x05ended\x12\x18\n" +
 	"\achanged\x18\r \x03(\tR\achanged\x12\x12\n" +
-	"\x04more\x18\x0e \x01(\bR\x04more\"9\n" +
+	"\x04more\x18\x0e \x01(\bR\x04more\x12\x12\n" +
+	"\x04gone\x18\x0f \x03(\tR\x04gone\"9\n" +
 	"\vMemberEnded\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\"\x8f\x01\n" +

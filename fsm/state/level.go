@@ -41,6 +41,10 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 		return n >= 4
 	case "Digest":
 		return n >= 11
+	case "FileWait":
+		return n >= 4
+	case "Member":
+		return n >= 30
 	case "Usage":
 		return n >= 8
 	}

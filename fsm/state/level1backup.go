@@ -131,6 +131,13 @@ func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 		if next := r.GetWait().Next; next != nil {
 			next.ConfirmMs = 0
 		}
+		if files := r.GetWait().Files; files != nil {
+			files.Stay = false
+		}
+	case *boardpb.SnapshotRecord_Member:
+		r = proto.CloneOf(r)
+		m := r.GetMember()
+		m.Gone, m.GoneRev, m.SeenWallMs = false, 0, 0
 	case *boardpb.SnapshotRecord_Posted:
 		if v.Posted.Digest.GetEvidenceOmitted() > 0 {
 			r = proto.CloneOf(r)
@@ -169,6 +176,8 @@ func (e *encoder) strippable(r *boardpb.SnapshotRecord) Sum {
 		return e.loop(r.Board, v.Loop)
 	case *boardpb.SnapshotRecord_Wait:
 		return e.wait(r.Board, v.Wait)
+	case *boardpb.SnapshotRecord_Member:
+		return e.member(r.Board, v.Member)
 	case *boardpb.SnapshotRecord_Posted:
 		return e.posted(r.Board, v.Posted)
 	case *boardpb.SnapshotRecord_Usage:

@@ -126,7 +126,8 @@ func CloneMember(m *boardpb.Member) *boardpb.Member {
 	return &boardpb.Member{Name: m.Name, WritesTMs: m.WritesTMs, RefusedTMs: m.RefusedTMs, Refused: m.Refused, State: m.State, Polls: m.Polls,
 		Status: m.Status, StartedWallMs: m.StartedWallMs, EndedWallMs: m.EndedWallMs, LastTMs: m.LastTMs, NoticedRev: m.NoticedRev,
 		Instructed: m.Instructed, DeafTurns: m.DeafTurns, TurnLoop: m.TurnLoop, TurnSeq: m.TurnSeq, EndedRev: m.EndedRev, Notices: m.Notices, Sent: m.Sent, Delivered: m.Delivered,
-		Read: m.Read, Refusals: m.Refusals, Waits: m.Waits, WaitMs: m.WaitMs, IdleMs: m.IdleMs, Idle: m.Idle, IdleTMs: m.IdleTMs}
+		Read: m.Read, Refusals: m.Refusals, Waits: m.Waits, WaitMs: m.WaitMs, IdleMs: m.IdleMs, Idle: m.Idle, IdleTMs: m.IdleTMs,
+		Gone: m.Gone, GoneRev: m.GoneRev, SeenWallMs: m.SeenWallMs}
 }
 
 func (e *encoder) member(board string, v *boardpb.Member) Sum {
@@ -150,5 +151,10 @@ func (e *encoder) member(board string, v *boardpb.Member) Sum {
 		e.str(r.Reason)
 		e.u64(r.Count)
 	}
+	if v.Gone {
+		e.added(30, 1)
+	}
+	e.added(31, v.GoneRev)
+	e.added(32, uint64(v.SeenWallMs))
 	return e.sum()
 }

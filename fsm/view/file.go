@@ -1,11 +1,13 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fence"
 )
 
 // File is the answer to an operation on files as a text for the message of a tool (SPEC SM-13,
@@ -75,7 +77,7 @@ func fencedFile(id string, r *boardpb.Result) string {
 	text := strings.TrimSuffix(string(r.Value), "\n")
 	if len(r.Value) > 0 {
 		for i, line := range strings.Split(text, "\n") {
-			fmt.Fprintf(&out, "%6d\t%s\n", int(r.File.FromLine)+i, harmless([]byte(line), fileText).text)
+			fmt.Fprintf(&out, "%6d\t%s\n", int(r.File.FromLine)+i, fence.File(line))
 		}
 	}
 	return out.String() + "</peer_file>"
@@ -132,6 +134,13 @@ func woken(r *boardpb.Result) string {
 	for _, m := range r.File.Ended {
 		parts = append(parts, strings.TrimSuffix(fmt.Sprintf("%s has ended: %s", m.Name, m.Status), ": "))
 	}
+	for i, name := range r.File.Gone {
+		if i == state.ListedFiles {
+			parts = append(parts, fmt.Sprintf("%d more are gone", len(r.File.Gone)-i))
+			break
+		}
+		parts = append(parts, name+" is gone: its last loop timed out")
+	}
 	switch r.Field {
 	case "stopping":
 		return "the board is stopping: nothing more is written here"
@@ -140,7 +149,8 @@ func woken(r *boardpb.Result) string {
 	case "nobody_active":
 		return "every member waits, has ended or has no loop open: nobody will change anything"
 	}
-	return strings.Join(parts, "; ")
+	// A repeated answer no longer names a member that has returned since.
+	return cmp.Or(strings.Join(parts, "; "), "the news that ended this wait no longer holds: wait again")
 }
 
 // notice is what a member is told between two turns (SPEC SM-21): ids and names, and nothing that an

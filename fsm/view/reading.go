@@ -20,6 +20,10 @@ type Part struct {
 	Bytes    uint64
 	Lines    uint64
 	Cut      bool // more was asked for
+
+	// With Items, each of Shown appears with its own label and text, in place of Text.
+	Shown []*boardpb.Entry
+	Items []string
 }
 
 // Listed is a key in a list, by its newest version, and how many items it has.
@@ -43,7 +47,11 @@ func Content(b *state.Board, c Part, nonce string) (string, *boardpb.Result) {
 		return out.String() + tag("/", nonce), nil
 	}
 	newest := c.Entries[len(c.Entries)-1]
-	out.WriteString(leadOf(newest))
+	if len(c.Items) > 0 {
+		out.WriteString(c.Key)
+	} else {
+		out.WriteString(leadOf(newest))
+	}
 	if n := len(c.Entries); n > 1 {
 		fmt.Fprintf(&out, ", %d items", n)
 	}
@@ -52,11 +60,27 @@ func Content(b *state.Board, c Part, nonce string) (string, *boardpb.Result) {
 		fmt.Fprintf(&out, " [cut here; for the rest read %s from_byte %d]", c.Key, c.To)
 	}
 	out.WriteString(wrong(b, c.Entries) + "\n")
-	if newest.Summary != "" {
-		out.WriteString("summary: " + harmlessText(newest.Summary).text + "\n")
+	for i, text := range c.Items {
+		e := c.Shown[i]
+		out.WriteString(leadOf(e) + wrong(b, c.Shown[i:i+1]) + "\n" + labelled("source", e.Source) + labelled("summary", e.Summary))
+		// Every line is quoted, so that no item can pass for the label of another.
+		out.WriteString("> " + strings.ReplaceAll(harmlessLines(text).text, "\n", "\n> ") + "\n")
 	}
-	out.WriteString("content:\n" + harmlessLines(c.Text).text + "\n")
+	if len(c.Entries) == 1 {
+		out.WriteString(labelled("source", newest.Source))
+	}
+	if len(c.Items) == 0 {
+		out.WriteString(labelled("summary", newest.Summary) + "content:\n" + harmlessLines(c.Text).text + "\n")
+	}
 	return out.String() + tag("/", nonce), nil
+}
+
+// labelled is a line with a writer's text after a label, or "" without a text.
+func labelled(label, text string) string {
+	if text == "" {
+		return ""
+	}
+	return label + ": " + harmlessText(text).text + "\n"
 }
 
 // Listing is a list of keys for an agent: what there is, how much, by whom, what its writer says

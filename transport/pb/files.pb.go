@@ -106,12 +106,13 @@ func (x *MembersAnswer) GetMembers() []*MemberRow {
 }
 
 type MemberRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Member        *pb.Member             `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	NotifyUnwired bool                   `protobuf:"varint,2,opt,name=notify_unwired,json=notifyUnwired,proto3" json:"notify_unwired,omitempty"` // it makes turns with news, and nobody asks for its notices
-	ToolsUnwired  bool                   `protobuf:"varint,3,opt,name=tools_unwired,json=toolsUnwired,proto3" json:"tools_unwired,omitempty"`    // it runs, and never asked for its tools
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Member         *pb.Member             `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	NotifyUnwired  bool                   `protobuf:"varint,2,opt,name=notify_unwired,json=notifyUnwired,proto3" json:"notify_unwired,omitempty"`        // it makes turns with news, and nobody asks for its notices
+	ToolsUnwired   bool                   `protobuf:"varint,3,opt,name=tools_unwired,json=toolsUnwired,proto3" json:"tools_unwired,omitempty"`           // it runs, and never asked for its tools
+	LastSeenWallMs int64                  `protobuf:"varint,4,opt,name=last_seen_wall_ms,json=lastSeenWallMs,proto3" json:"last_seen_wall_ms,omitempty"` // its last call in a loop or on a file; 0: not known
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MemberRow) Reset() {
@@ -165,6 +166,13 @@ func (x *MemberRow) GetToolsUnwired() bool {
 	return false
 }
 
+func (x *MemberRow) GetLastSeenWallMs() int64 {
+	if x != nil {
+		return x.LastSeenWallMs
+	}
+	return 0
+}
+
 var File_transport_pb_files_proto protoreflect.FileDescriptor
 
 const file_transport_pb_files_proto_rawDesc = "" +
@@ -172,11 +180,12 @@ const file_transport_pb_files_proto_rawDesc = "" +
 	"\x18transport/pb/files.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x12fsm/pb/files.proto\"\x0e\n" +
 	"\fMembersQuery\"B\n" +
 	"\rMembersAnswer\x121\n" +
-	"\amembers\x18\x01 \x03(\v2\x17.raftboard.v1.MemberRowR\amembers\"\x8b\x01\n" +
+	"\amembers\x18\x01 \x03(\v2\x17.raftboard.v1.MemberRowR\amembers\"\xb6\x01\n" +
 	"\tMemberRow\x122\n" +
 	"\x06member\x18\x01 \x01(\v2\x1a.raftboard.board.v1.MemberR\x06member\x12%\n" +
 	"\x0enotify_unwired\x18\x02 \x01(\bR\rnotifyUnwired\x12#\n" +
-	"\rtools_unwired\x18\x03 \x01(\bR\ftoolsUnwiredB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\rtools_unwired\x18\x03 \x01(\bR\ftoolsUnwired\x12)\n" +
+	"\x11last_seen_wall_ms\x18\x04 \x01(\x03R\x0elastSeenWallMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_files_proto_rawDescOnce sync.Once

@@ -1769,6 +1769,7 @@ type ContentQuery struct {
 	ToByte        uint64                 `protobuf:"varint,5,opt,name=to_byte,json=toByte,proto3" json:"to_byte,omitempty"`             // the first one left out; 0: to the end
 	LimitBytes    uint32                 `protobuf:"varint,6,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"` // 16 KiB, at most 256 KiB
 	Nonce         string                 `protobuf:"bytes,7,opt,name=nonce,proto3" json:"nonce,omitempty"`                              // in the tags of the fence: 8 to 64 of A-Z a-z 0-9 _ -
+	Itemized      bool                   `protobuf:"varint,8,opt,name=itemized,proto3" json:"itemized,omitempty"`                       // the text labels each item, and the content ends where the labels reach 16 KiB
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1850,6 +1851,13 @@ func (x *ContentQuery) GetNonce() string {
 		return x.Nonce
 	}
 	return ""
+}
+
+func (x *ContentQuery) GetItemized() bool {
+	if x != nil {
+		return x.Itemized
+	}
+	return false
 }
 
 type DiffQuery struct {
@@ -9456,7 +9464,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"TraceQuery\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\rR\x05after\"\xc3\x01\n" +
+	"\x05after\x18\x03 \x01(\rR\x05after\"\xdf\x01\n" +
 	"\fContentQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1b\n" +
 	"\tfrom_line\x18\x02 \x01(\x04R\bfromLine\x12\x17\n" +
@@ -9465,7 +9473,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\ato_byte\x18\x05 \x01(\x04R\x06toByte\x12\x1f\n" +
 	"\vlimit_bytes\x18\x06 \x01(\rR\n" +
 	"limitBytes\x12\x14\n" +
-	"\x05nonce\x18\a \x01(\tR\x05nonce\"\x83\x01\n" +
+	"\x05nonce\x18\a \x01(\tR\x05nonce\x12\x1a\n" +
+	"\bitemized\x18\b \x01(\bR\bitemized\"\x83\x01\n" +
 	"\tDiffQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x19\n" +
 	"\bfrom_rev\x18\x02 \x01(\x04R\afromRev\x12\x15\n" +
