@@ -19,7 +19,7 @@ func (o FileOptions) fence() *boardpb.FileFence {
 }
 
 // ViewFile shows a shared file, or lists a directory; "/shared_memory" is all there are. Instead
-// of the path of a file its id will do: f-3. Lines are none, or the first and the last one, where
+// of the path of a file its id will do, f-3, in writes too. Lines are none, or the first and the last one, where
 // -1 is the end. What a Loop was shown completely it has seen, and so may replace, insert into,
 // rename and delete it; on a Board, which has no memory of what it saw, these always answer
 // not_seen. Content reads earlier versions.

@@ -18,6 +18,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"golang.org/x/net", "golang.org/x/sys", "golang.org/x/text", // of gRPC itself
 	}
 	own := map[string]bool{"raftboard/client": true, "raftboard/fsm/pb": true, "raftboard/transport/pb": true,
+		"raftboard/internal/fence": true, "raftboard/internal/inprocess": true, "raftboard/internal/modeltext": true,
 		"raftboard/transport/certs": true, // TLS: the standard library and gRPC
 		"raftboard/jepsen/planted":  true} // of the fault tests: empty without their build tag
 	seen := 0

@@ -1,0 +1,60 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/modeltext"
+)
+
+// ErrNeedsLoop tells a host that it ran a file tool without a loop, so that no retry by the model can succeed.
+var ErrNeedsLoop = errors.New("this tool needs a loop")
+
+// ToolRefusal words a refusal, or any outcome but ok, for the model that called a tool. The text names
+// the tool to call next and no shell command. UseTool does this by itself; call it for tools of your own.
+func (b *Board) ToolRefusal(ctx context.Context, tool string, r *boardpb.Result) *Observation {
+	call := modeltext.Call{Tool: tool, Face: modeltext.FaceOf(ctx)}
+	if r.GetCode() == boardpb.Code_CODE_UNDECLARED_NAMESPACE {
+		// If this read fails, the advice to call bb_list still holds.
+		if answer, _, err := b.Describe(ctx, ReadOptions{}); err == nil {
+			call.Namespaces = answer.GetHead().GetSettings().GetNamespaces()
+		}
+	}
+	return observeRefusal(call, r)
+}
+
+func observeRefusal(call modeltext.Call, r *boardpb.Result) *Observation {
+	seen := &Observation{Outcome: modeltext.Outcome(r), Text: modeltext.Refusal(call, r), Version: r.GetVersion()}
+	switch {
+	case r.GetFile() != nil && r.GetCode() == boardpb.Code_CODE_UNSPECIFIED:
+		seen.Ref = r.GetKey()
+	case r.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT:
+		seen.Ref = fmt.Sprintf("%s@%d", r.GetKey(), r.GetVersion())
+	}
+	return seen
+}
+
+func (t toolbox) needsLoop(ctx context.Context, r *boardpb.Result) (*Observation, error) {
+	return observeRefusal(modeltext.Call{Tool: t.tool, Face: modeltext.FaceOf(ctx), WithoutLoop: true}, r),
+		&Error{cause: ErrNeedsLoop, Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "loop",
+			Message: t.tool + " needs a loop, which remembers the files that the model has viewed",
+			Hint:    "open one loop for each agent, and run all of its tool calls in that loop"}}
+}
+
+// forTheModel tells a refusal that the model's input caused from news about the cluster, the
+// loop or the credential, with which only the host can do something.
+func forTheModel(e *Error) bool {
+	switch e.Result.Code {
+	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_INTERNAL, boardpb.Code_CODE_RESET,
+		boardpb.Code_CODE_LOOP_ENDED, boardpb.Code_CODE_UNAUTHENTICATED,
+		boardpb.Code_CODE_NOT_INITIALIZED, boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_REQUEST_ID_REUSED:
+		return false
+	case boardpb.Code_CODE_NOT_ACTIVE:
+		return e.Result.File != nil // the model can do without file ids and stay
+	case boardpb.Code_CODE_NOT_FOUND, boardpb.Code_CODE_FORBIDDEN:
+		return e.Result.Loop == "" // otherwise the host named a loop that is unknown, or not its own
+	}
+	return true
+}
