@@ -10,6 +10,9 @@ import (
 func (a *api) groups() []group {
 	return []group{
 		a.indexRoutes(),
+		claimRoutes(),
+		queueRoutes(),
+		loopRoutes(),
 	}
 }
 

@@ -195,7 +195,7 @@ func (c *claim) ask(ctx context.Context) (*boardpb.Result, error) {
 func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {
 	step := func() (*boardpb.Result, error) { return send(ctx, c.board, loop, key, cmd) }
 	if c.admitted {
-		return paced(ctx, step)
+		return Paced(ctx, step)
 	}
 	res, err := step()
 	c.admitted = !errors.Is(err, client.ErrLimitRequests)

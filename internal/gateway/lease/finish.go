@@ -50,7 +50,7 @@ func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Comm
 	if !loopGone(err) {
 		return res, err
 	}
-	return paced(ctx, func() (res *boardpb.Result, err error) {
+	return Paced(ctx, func() (res *boardpb.Result, err error) {
 		err = ls.withPrivate(ctx, who, func(loop string, _ bool) (bool, error) {
 			res, err = send(ctx, b, loop, who.Key, cmd)
 			return cmd.GetTxn() == nil, err // a transaction can claim

@@ -47,7 +47,7 @@ func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant
 		}
 	}
 	for _, one := range perKey(res) {
-		input, err := paced(ctx, func() ([]byte, error) { return c.board.InputOf(ctx, one) })
+		input, err := Paced(ctx, func() ([]byte, error) { return c.board.InputOf(ctx, one) })
 		gone := errors.Is(err, client.ErrCompacted)
 		if err != nil && !gone {
 			return nil, err
@@ -67,7 +67,7 @@ func (c *claim) confirm(ctx context.Context, res *boardpb.Result) (holder string
 		}
 	}
 	first := perKey(res)[0]
-	found, err := paced(ctx, func() (*wirepb.LeasesAnswer, error) {
+	found, err := Paced(ctx, func() (*wirepb.LeasesAnswer, error) {
 		found, _, err := c.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: first.Key, Limit: 1}, client.ReadOptions{})
 		return found, err
 	})
@@ -125,5 +125,5 @@ func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) err
 func (c *claim) giveBack(ctx context.Context, h Handle) {
 	who := c.who
 	who.Key = ""
-	_, _ = paced(ctx, func() (*boardpb.Result, error) { return c.loops.Release(ctx, who, h, true) })
+	_, _ = Paced(ctx, func() (*boardpb.Result, error) { return c.loops.Release(ctx, who, h, true) })
 }

@@ -24,9 +24,9 @@ func send(ctx context.Context, b *client.Board, loop, key string, cmd *boardpb.C
 	return b.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Loop: loop, Op: cmd.Op})
 }
 
-// paced waits out the caller's rate limit. It is for the later steps of a request: if those were
+// Paced waits out the caller's rate limit. It is for the later steps of a request: if those were
 // refused, a caller with a low rate would never get beyond the first.
-func paced[T any](ctx context.Context, step func() (T, error)) (T, error) {
+func Paced[T any](ctx context.Context, step func() (T, error)) (T, error) {
 	for start := time.Now(); ; {
 		got, err := step()
 		wait := time.Duration(refusalOf(err).GetRetryAfterMs()) * time.Millisecond

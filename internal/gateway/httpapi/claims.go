@@ -1,0 +1,183 @@
+package httpapi
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func claimRoutes() group {
+	const one = onBoard + "/claims/{lease}"
+	return group{name: "claims", about: "Leases of keys and of queued items. A 200 from a claim means that you hold the lease.", routes: []route{
+		{method: "POST", path: onBoard + "/claims", id: "claim", summary: "Claim a key, several keys, or the next item of a queue",
+			handler: handle(claim), answer: "...Grant lease? attempt?:int results?:[Grant]"},
+		{method: "GET", path: onBoard + "/claims", id: "listClaims", summary: "List held leases, or items in another state",
+			handler: handle(listClaims), answer: "rev:int claims:[Claim] has_more?:bool next?"},
+		{method: "POST", path: one + "/heartbeat", id: "renewClaim", summary: "Renew a lease",
+			handler: handle(renewClaim), answer: "Result"},
+		{method: "POST", path: one + "/complete", id: "completeClaim", summary: "Store a result and mark the item as done",
+			handler: handle(completeClaim), answer: "Result"},
+		{method: "POST", path: one + "/fail", id: "failClaim", summary: "Give an item back with a reason, or park it",
+			handler: handle(failClaim), answer: "Result"},
+		{method: "POST", path: one + "/release", id: "releaseClaim", summary: "Give a lease back",
+			handler: handle(releaseClaim), answer: "Result"},
+	}, shapes: map[string]string{
+		"Grant": "...Result loop lease attempt:int input?:any input_gone?:bool",
+		"Claim": "...Lease lease?",
+	}}
+}
+
+func claim(q *request, in *struct {
+	inLoop
+	Key      string   `json:"key" doc:"The key to claim. Give exactly one of key, keys and next."`
+	Keys     []string `json:"keys" doc:"Up to 64 keys, granted all or none. The answer has their leases in results."`
+	Next     string   `json:"next" doc:"A pattern whose most urgent ready item is claimed."`
+	TTL      *int64   `json:"ttl_ms" doc:"How long the lease lives after each renewal. The default is the namespace's."`
+	Wait     int64    `json:"wait_ms" doc:"How long to wait in line, at most 600000."`
+	Takeover bool     `json:"takeover" doc:"End a lease that another loop of yours has on the key."`
+	BodyLoop string   `json:"loop" doc:"The same as the parameter. A claim without a loop or agent name gets a loop of its own."`
+}) (jsonform.Object, error) {
+	if in.Loop != "" && in.BodyLoop != "" {
+		return nil, badRequest("loop", "name it once", "both the URL and the body name a loop")
+	}
+	who := q.who(inLoop{Loop: cmp.Or(in.Loop, in.BodyLoop)})
+	who.Bound = q.board
+	grants, res, err := q.loops.Claim(q.ctx, who,
+		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover})
+	switch {
+	case err != nil:
+		return nil, claimError(err)
+	case len(grants) == 0:
+		return nil, refuse(res)
+	case len(in.Keys) == 0:
+		return grantJSON(grants[0]), nil
+	}
+	o := slices.DeleteFunc(jsonform.Result(res), func(f jsonform.Field) bool { return f.Name == "results" })
+	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, grantJSON))...), nil
+}
+
+// claimError names the duration of a lease as the request does.
+func claimError(err error) error {
+	if res := resultOf(err); res.Field == "duration_ms" {
+		return badRequest("ttl_ms", "leave it out for the namespace's default", "%s", strings.Replace(res.Message, res.Field, "ttl_ms", 1))
+	}
+	return err
+}
+
+func grantJSON(g lease.Grant) jsonform.Object {
+	o := append(jsonform.Result(g.Result), jsonform.Obj("loop", g.Handle.Loop, "lease", g.Handle.String(), "attempt", g.Attempt)...)
+	o.AddSet("input", jsonform.Raw(g.Input))
+	o.AddSet("input_gone", g.InputGone)
+	return o
+}
+
+// itemPage is embedded in the input of a listing of items.
+type itemPage struct {
+	reading
+	Limit uint32 `query:"limit" doc:"The most rows in the page, up to 1000."`
+	After string `query:"after" doc:"The next of the previous page."`
+}
+
+func listClaims(q *request, in *struct {
+	itemPage
+	Pattern     string   `query:"pattern" doc:"The default is every leased namespace."`
+	States      []string `query:"state" enum:"held free parked done" doc:"The default is held."`
+	Status      []string `query:"status" enum:"ready delayed blocked" doc:"Only free items with this status."`
+	Holder      string   `query:"holder" doc:"Only what this principal holds or has completed."`
+	MinAttempts uint32   `query:"min_attempts" doc:"Only items that were granted at least this often."`
+	Reclaimable bool     `query:"reclaimable" doc:"Only leases that ran out, the oldest first."`
+	Expiring    int64    `query:"expiring_within_ms" doc:"Only leases with at most this much time left."`
+}) (jsonform.Object, error) {
+	query := &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: in.Holder, Reclaimable: in.Reclaimable, ExpiringWithinMs: in.Expiring,
+		Limit: in.Limit, After: in.After}
+	if len(in.Status) > 0 && len(in.States) == 0 && !in.Reclaimable {
+		in.States = []string{"free"}
+	}
+	for _, state := range in.States {
+		query.States = append(query.States, boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(state)]))
+	}
+	page, read, err := q.board.Leases(q.ctx, query, q.readOptions(in.reading))
+	if err != nil {
+		return nil, err
+	}
+	rows := slices.DeleteFunc(page.Leases, func(row *wirepb.LeaseRow) bool {
+		return row.Lease.Attempts < in.MinAttempts || len(in.Status) > 0 && !slices.Contains(in.Status, row.Lease.Status().Word())
+	})
+	o := jsonform.Obj("rev", read.Rev, "claims", jsonform.Each(rows, q.claimJSON))
+	o.AddSet("has_more", page.Next != "")
+	o.AddSet("next", page.Next)
+	return o, nil
+}
+
+// claimJSON adds the handle to the caller's own leases, so that one that lost it can go on.
+func (q *request) claimJSON(row *wirepb.LeaseRow) jsonform.Object {
+	o, l, me := jsonform.Lease(row), row.Lease, q.caller.Actor
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == cmp.Or(me.GetActingFor(), me.GetPrincipal()) && !strings.HasPrefix(l.Key, "phase:") {
+		o.Add("lease", lease.HandleOf(q.board, l).String())
+	}
+	return o
+}
+
+// claimsJSON is claimJSON for bare records that were read at a board time.
+func (q *request) claimsJSON(leases []*boardpb.Lease, tMs int64) []jsonform.Object {
+	return jsonform.Each(leases, func(l *boardpb.Lease) jsonform.Object { return q.claimJSON(jsonform.LeaseAt(l, tMs)) })
+}
+
+// onClaim is embedded in the input of the routes of one lease.
+type onClaim struct {
+	Handle string `path:"lease" doc:"The lease of a claim's answer."`
+}
+
+func (in onClaim) write(q *request, send func(lease.Caller, lease.Handle) (*boardpb.Result, error)) (jsonform.Object, error) {
+	h, err := lease.Parse(in.Handle)
+	if err != nil {
+		return nil, err
+	}
+	q.board = q.caller.Client.BoardOf(q.board.Name(), h.Incarnation)
+	return written(send(lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Key: q.idempotencyKey}, h))
+}
+
+func renewClaim(q *request, in *struct {
+	onClaim
+	Extend *int64 `json:"extend_ms" doc:"How long the lease lives from now. The default is its ttl_ms."`
+}) (jsonform.Object, error) {
+	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+		return q.loops.Heartbeat(q.ctx, who, h, in.Extend)
+	})
+}
+
+func completeClaim(q *request, in *struct {
+	onClaim
+	Result     jsonform.Raw `json:"result" doc:"Any JSON value."`
+	ResultsKey string       `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
+	Cites      []string     `json:"cites" doc:"References to what the result rests on."`
+}) (jsonform.Object, error) {
+	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+		return q.loops.Complete(q.ctx, who, h, &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites})
+	})
+}
+
+func failClaim(q *request, in *struct {
+	onClaim
+	Reason     string `json:"reason" doc:"The next claimant is told this."`
+	RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
+	Park       bool   `json:"park" doc:"Take the item out of the queue until somebody unparks it."`
+}) (jsonform.Object, error) {
+	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+		return q.loops.Fail(q.ctx, who, h, &boardpb.Fail{Reason: in.Reason, RetryAfterMs: in.RetryAfter, Park: in.Park})
+	})
+}
+
+func releaseClaim(q *request, in *struct {
+	onClaim
+	Refund bool `json:"refund" doc:"Do not count this claim as an attempt."`
+}) (jsonform.Object, error) {
+	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+		return q.loops.Release(q.ctx, who, h, in.Refund)
+	})
+}

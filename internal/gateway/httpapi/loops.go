@@ -1,0 +1,75 @@
+package httpapi
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+)
+
+func loopRoutes() group {
+	const one = onBoard + "/loops/{id}"
+	return group{name: "loops", about: "A loop is one running activity. It holds leases and remembers which files it has seen.", routes: []route{
+		{method: "POST", path: onBoard + "/loops", id: "openLoop", summary: "Open a loop",
+			handler: handle(openLoop), answer: "...Result loop loop_ttl_ms:int"},
+		{method: "GET", path: one, id: "getLoop", summary: "Get a loop and its leases",
+			handler: handle(getLoop), answer: "rev:int loop principal state loop_ttl_ms:int opened_at:time label? parent? ended_why? claims:[Claim]"},
+		{method: "PUT", path: one, id: "renewLoop", summary: "Renew a loop and its leases",
+			handler: handle(renewLoop), answer: "Result"},
+		{method: "DELETE", path: one, id: "closeLoop", summary: "Close a loop and release its leases",
+			handler: handle(closeLoop), answer: "Result"},
+		{method: "POST", path: onBoard + "/lanes/forget", id: "forgetLanes", summary: "Free numbered idempotency keys that you no longer use",
+			handler: handle(forgetLanes), answer: "Result"},
+	}}
+}
+
+func openLoop(q *request, in *struct {
+	Nonce  string `json:"nonce" doc:"The same nonce gives the same loop while it lives. An agent's name is its nonce."`
+	TTL    int64  `json:"ttl_ms" doc:"How long the loop may be silent. The default is 30000."`
+	Label  string `json:"label" doc:"Shown in the loop's events."`
+	Parent string `json:"parent" doc:"The loop that started this one."`
+}) (jsonform.Object, error) {
+	op := &boardpb.LoopOpen{Nonce: in.Nonce, TtlMs: in.TTL, Label: in.Label, ParentLoop: in.Parent}
+	return written(q.board.Do(q.ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}}))
+}
+
+type loopPath struct {
+	ID string `path:"id" doc:"The id of the loop."`
+}
+
+func getLoop(q *request, in *struct {
+	loopPath
+	reading
+}) (jsonform.Object, error) {
+	got, read, err := q.board.LoopStatus(q.ctx, in.ID, q.readOptions(in.reading))
+	if err != nil {
+		return nil, err
+	}
+	l := got.Loop
+	o := jsonform.Obj("rev", read.Rev, "loop", l.Id, "principal", l.Principal, "state", jsonform.EnumWord(l.State.String(), "LOOP_STATE_"),
+		"loop_ttl_ms", l.TtlMs, "opened_at", jsonform.Time(l.OpenedWallMs))
+	o.AddSet("label", l.Label)
+	o.AddSet("parent", l.Parent)
+	o.AddSet("ended_why", l.EndedWhy)
+	o.Add("claims", q.claimsJSON(got.Leases, read.TMs))
+	return o, nil
+}
+
+func renewLoop(q *request, in *loopPath) (jsonform.Object, error) {
+	res, err := q.board.AttachLoop(in.ID).Keepalive(q.ctx)
+	if err != nil {
+		return nil, err
+	}
+	if code := res.Loops[0].Code; code != boardpb.Code_CODE_UNSPECIFIED { // a keepalive is ok even if it renewed nothing
+		return nil, refuse(&boardpb.Result{Code: code, Loop: in.ID, Message: "you have no live loop with this id", Hint: "open one with POST /loops"})
+	}
+	return append(jsonform.Result(res), jsonform.Obj("loop", in.ID)...), nil
+}
+
+func closeLoop(q *request, in *loopPath) (jsonform.Object, error) {
+	return written(q.board.Do(q.ctx, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: in.ID}}}))
+}
+
+func forgetLanes(q *request, in *struct {
+	Lanes []string `json:"lanes" required:"true" doc:"Up to 256 keys without their counters. None of their requests may still be on their way."`
+}) (jsonform.Object, error) {
+	return written(q.caller.Client.ForgetLanes(q.ctx, q.board.Name(), in.Lanes))
+}

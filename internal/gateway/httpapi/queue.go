@@ -1,0 +1,137 @@
+package httpapi
+
+import (
+	"errors"
+	"reflect"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func queueRoutes() group {
+	const requeued = "...Result count:int dry_run?:bool"
+	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
+		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
+			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int"},
+		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
+			handler: handle(releaseItems), answer: requeued},
+		{method: "POST", path: onBoard + "/items/reopen", id: "reopenItems", summary: "Make done items claimable again",
+			handler: handle(reopenItems), answer: requeued},
+		{method: "POST", path: onBoard + "/items/unpark", id: "unparkItems", summary: "Make parked items claimable again",
+			handler: handle(unparkItems), answer: requeued},
+		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
+			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim]"},
+		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
+			handler: handle(listResults), answer: "rev:int results:[ItemResult] next?"},
+		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
+			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
+	}, shapes: map[string]string{
+		"ItemResult": "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool",
+	}}
+}
+
+type newItem struct {
+	Key      string       `json:"key" doc:"A key in a leased namespace."`
+	Value    jsonform.Raw `json:"value" doc:"The input for the worker: any JSON value."`
+	Priority *uint32      `json:"priority" doc:"From 0, which is claimed first, to 9. The default is 5."`
+	Delay    int64        `json:"delay_ms" doc:"How long nobody can claim the item."`
+	Needs    []string     `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
+	Source   string       `json:"source" doc:"Where the value comes from."`
+	Summary  string       `json:"summary" doc:"What the value says, on one line."`
+	Cites    []string     `json:"cites" doc:"References to what the value rests on."`
+}
+
+func postItems(q *request, in *struct {
+	newItem
+	Items        []newItem `json:"items" doc:"Several items instead of one, posted all or none."`
+	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
+}) (jsonform.Object, error) {
+	single := !reflect.ValueOf(in.newItem).IsZero()
+	if single == (len(in.Items) > 0) {
+		return nil, badRequest("items", `send {"key":…,"value":…}, or {"items":[…]} with such objects`, "the body must be either one item or a list of items")
+	}
+	if single {
+		in.Items = []newItem{in.newItem}
+	}
+	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting}
+	for _, it := range in.Items {
+		if it.Value == nil {
+			return nil, badRequest("value", "give every item a value, which may be null", "the item %.256q has no value", it.Key)
+		}
+		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
+			Source: it.Source, Summary: it.Summary, Cites: it.Cites})
+	}
+	res, err := q.board.Enqueue(q.ctx, op)
+	tally := res.GetTally()
+	if errors.Is(err, client.ErrNotActive) && single && in.Priority == nil && in.Delay == 0 && len(in.Needs) == 0 && !in.SkipExisting {
+		// Feature level 1 posts an item by creating its key.
+		res, err = q.board.Set(q.ctx, in.Key, in.Value, client.SetOptions{Source: in.Source, Summary: in.Summary, Cites: in.Cites})
+		tally = &boardpb.Tally{Posted: 1}
+	}
+	o, err := written(res, err)
+	posted := client.Posted{New: int(tally.GetPosted()), Existing: int(tally.GetExisting()), Different: int(tally.GetDifferent())}
+	return append(o, jsonform.Posted(len(in.Items), posted)...), err
+}
+
+type queuePattern struct {
+	Pattern string `query:"pattern" required:"true" doc:"The items of the queue, such as claims/*."`
+}
+
+func getQueue(q *request, in *struct {
+	queuePattern
+	reading
+}) (jsonform.Object, error) {
+	got, read, err := q.board.Queue(q.ctx, in.Pattern, q.readOptions(in.reading))
+	if err != nil {
+		return nil, err
+	}
+	return jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs)), nil
+}
+
+func listResults(q *request, in *struct {
+	queuePattern
+	itemPage
+}) (jsonform.Object, error) {
+	page, read, err := q.board.ResultsPage(q.ctx, &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After}, q.readOptions(in.reading))
+	if err != nil {
+		return nil, err
+	}
+	o := jsonform.Obj("rev", read.Rev, "results", jsonform.Each(page.Items, jsonform.ItemResult))
+	o.AddSet("next", page.Next)
+	return o, nil
+}
+
+// purgeItems takes its steps under keys that follow from the caller's, which Board.Purge cannot do. A
+// retry therefore replays the steps that were taken, and spares what has been finished since.
+func purgeItems(q *request, in *struct {
+	Pattern     string `json:"pattern" required:"true" doc:"The items, or owned keys, to look at."`
+	Parked      bool   `json:"parked" doc:"Remove parked items instead of done ones."`
+	OlderThan   int64  `json:"older_than_ms" doc:"Remove only what ended at least this long ago."`
+	KeepResults bool   `json:"keep_results" doc:"Leave results and partial work that have keys of their own."`
+	DryRun      bool   `json:"dry_run" doc:"Only count."`
+}) (jsonform.Object, error) {
+	state := boardpb.LeaseState_LEASE_STATE_DONE
+	if in.Parked {
+		state = boardpb.LeaseState_LEASE_STATE_PARKED
+	}
+	var total client.Purged
+	for key, after := q.idempotencyKey, ""; ; key = lease.NextKey(key) {
+		op := &boardpb.Purge{Pattern: in.Pattern, State: state, OlderThanMs: in.OlderThan, KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
+		res, err := q.bulkStep(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
+		if err != nil {
+			return nil, partlyDone(err, after != "" && !in.DryRun)
+		}
+		total.Items += res.Tally.GetPurged()
+		total.Results += res.Tally.GetPurgedResults()
+		total.Bytes += res.Tally.GetPurgedBytes()
+		total.Needed += res.Tally.GetNeeded()
+		if after = res.Key; after == "" {
+			o := jsonform.Purged(total, in.DryRun)
+			o.AddSet("replayed", res.Replayed)
+			return o, nil
+		}
+	}
+}

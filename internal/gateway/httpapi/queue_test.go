@@ -1,0 +1,78 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+func TestAQueueFromPostToPurge(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		const items = `"items":[` + itemA + `,{"key":"claims/urgent","value":null,"priority":0},
+			{"key":"claims/later","value":3,"delay_ms":60000},{"key":"claims/last","value":4,"needs":["claims/a"]}]`
+		c.call(200, "POST /items", itemA).want(`{"key":"claims/a","posted":1}`)
+		c.call(409, "POST /items", "{"+items+"}").want(`{"outcome":"conflict","failed_op":0}`)
+		c.call(200, "POST /items", `{"skip_existing":true,`+items+"}").want(`{"posted":3,"existing":1}`)
+		c.call(400, "POST /items", `{"items":[`+strings.Repeat(itemA+",", 256)+itemA+"]}").want(`{"message":"~256"}`)
+
+		c.call(200, c.call(200, "POST /claims", claimNext).want(`{"key":"claims/urgent"}`).leaseRoute("complete"), `{"result":1e2}`)
+		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("fail"), `{"park":true,"reason":"no"}`)
+		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"done":1,"delayed":1,"blocked":1},"stuck":1,"parked":[{"key":"claims/a"}]}`)
+		c.call(200, "GET /claims?status=delayed", "").want(`{"claims":[{"key":"claims/later"}]}`)
+		c.call(200, "GET /claims?state=free&state=parked&min_attempts=1", "").want(`{"claims":[{"key":"claims/a"}]}`)
+		c.call(200, "GET /claims?state=free&limit=1", "").want(`{"next":"claims/last"}`)
+
+		c.call(200, "POST /items/unpark", `{"key":"claims/a"}`)
+		c.call(409, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"code":"wrong_state"}`)
+		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "")
+		next := c.call(200, "GET /results?pattern=claims/*&limit=1", "").want(`{"results":[{"key":"claims/a","input":1}]}`).text("next")
+		c.call(200, "GET /results?pattern=claims/*&after="+next, "").want(`{"results":[{"result":1e2}],"next":null}`)
+		c.call(200, "POST /purge", `{"pattern":"claims/*","dry_run":true}`).want(`{"purged":1}`)
+		c.call(200, "POST /purge", `{"pattern":"claims/*"}`).want(`{"purged":1,"needed":1}`)
+	})
+}
+
+func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		const two = `{"pattern":"claims/*","holder":"ann","expect":2}`
+		ann := c.with("Raftboard-As: ann")
+		c.call(200, "POST /claims", `{"key":"claims/other"}`)
+		c.call(409, "POST /items/release", two, "Idempotency-Key: early").want(`{"field":"expect"}`)
+		ann.call(200, "POST /claims", `{"keys":["claims/a","claims/b"]}`)
+		c.call(409, "POST /items/release", two, "Idempotency-Key: early").want(`{"replayed":true}`)
+		c.call(200, "POST /items/release", two, "Idempotency-Key: k").want(`{"count":2}`)
+		c.call(200, "POST /items/release", two, "Idempotency-Key: k").want(`{"count":2,"replayed":true}`)
+		ann.call(200, "POST /claims", `{"keys":["claims/a","claims/b"]}`)
+		c.call(200, "POST /items/release", two, "Idempotency-Key: k")
+		c.call(400, "POST /items/reopen", two, "Idempotency-Key: k").want(`{"code":"request_id_reused"}`)
+		c.call(200, "GET /claims", "").want(`{"claims":[{"lease":null},{"lease":null},{"lease":"~other"}]}`)
+	})
+}
+
+func TestBulkActionsGoBeyondOnePage(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		loop := c.Dial("ann").Board("default").AttachLoop(c.call(200, "POST /loops", "", "Raftboard-As: ann").text("loop"))
+		finishAll := func(generation uint64) {
+			for batch := range 40 {
+				var ops []*boardpb.TxnOp
+				for i := range 30 {
+					key := fmt.Sprintf("claims/%d-%d", batch, i)
+					ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: key}}},
+						&boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: key, Generation: generation, Result: []byte("1")}}})
+				}
+				if res, err := loop.Txn(t.Context(), nil, ops); res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+					t.Fatal(res, err)
+				}
+			}
+		}
+		finishAll(1)
+		c.call(409, "POST /items/reopen", `{"pattern":"claims/*","expect":1000}`).want(`{"got":1200}`)
+		c.call(200, "POST /items/reopen", `{"pattern":"claims/*","dry_run":true}`).want(`{"count":1200}`)
+		c.call(200, "POST /items/reopen", `{"pattern":"claims/*","expect":1200}`)
+		finishAll(2)
+		first := c.call(200, "POST /purge", `{"pattern":"claims/*"}`, "Idempotency-Key: k").want(`{"purged":1200}`)
+		c.call(200, "POST /purge", `{"pattern":"claims/*"}`, "Idempotency-Key: k").want(first.body)
+	})
+}

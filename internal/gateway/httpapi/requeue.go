@@ -1,0 +1,188 @@
+package httpapi
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// requeueAtOnce is how many commands of one request are in flight, so that they share commits.
+const requeueAtOnce = 32
+
+// itemSelection names the items that go back into the queue.
+type itemSelection struct {
+	Key string `json:"key" doc:"One item, instead of a filter."`
+	itemFilter
+}
+
+type itemFilter struct {
+	Pattern string  `json:"pattern" doc:"All matching items that are in the state that the route ends."`
+	Holder  string  `json:"holder" doc:"Only what this principal holds or has completed."`
+	Expect  *uint64 `json:"expect" doc:"How many items you expect to match. With another count, nothing changes."`
+	DryRun  bool    `json:"dry_run" doc:"Only count."`
+}
+
+func releaseItems(q *request, in *struct {
+	itemSelection
+	Reason string `json:"reason" doc:"The next claimant is told this."`
+}) (jsonform.Object, error) {
+	return in.requeue(q, boardpb.LeaseState_LEASE_STATE_HELD, func(key string) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: key, Reason: in.Reason}}}
+	})
+}
+
+func reopenItems(q *request, in *itemSelection) (jsonform.Object, error) {
+	return in.requeue(q, boardpb.LeaseState_LEASE_STATE_DONE, func(key string) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: key}}}
+	})
+}
+
+func unparkItems(q *request, in *itemSelection) (jsonform.Object, error) {
+	return in.requeue(q, boardpb.LeaseState_LEASE_STATE_PARKED, func(key string) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key}}}
+	})
+}
+
+// requeue sends a command for each selected item that is in a state.
+func (in itemSelection) requeue(q *request, state boardpb.LeaseState, command func(key string) *boardpb.Command) (jsonform.Object, error) {
+	switch {
+	case in.Key != "" && in.itemFilter == itemFilter{}:
+		o, err := written(q.board.Do(q.ctx, command(in.Key)))
+		return append(o, jsonform.Obj("count", 1)...), err
+	case in.Key != "" || in.Pattern == "":
+		return nil, badRequest("key", `send {"key":…}, or {"pattern":…,"expect":N}`, "the body must have either a key or a filter with a pattern")
+	case in.Expect == nil && !in.DryRun:
+		return nil, badRequest("expect", `ask for the count with "dry_run":true`, "a filter needs expect, the number of items that it should match")
+	}
+	items, err := in.list(q, state)
+	if err != nil || in.DryRun {
+		return jsonform.Obj("outcome", "ok", "count", len(items), "dry_run", true), err
+	}
+	count := uint64(len(items))
+	expected, mark, err := in.markFirstTry(q, state, count == *in.Expect)
+	if err != nil {
+		return nil, err
+	}
+	if !expected {
+		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: "expect", Got: count, Replayed: mark.GetReplayed(),
+			Message: fmt.Sprintf("the filter did not match the expected %d items, so nothing was changed; it matches %d now", *in.Expect, count),
+			Hint:    "look at them with GET /claims, and send a new request with their count"})
+	}
+	if mark.GetReplayed() {
+		if items, err = unchangedSince(q, items, mark); err != nil {
+			return nil, partlyDone(err, true)
+		}
+	}
+	o := jsonform.Obj("outcome", "ok", "count", *in.Expect)
+	o.AddSet("replayed", mark.GetReplayed())
+	return o, sendForEach(q, items, command)
+}
+
+func (in itemFilter) list(q *request, state boardpb.LeaseState) (items []*boardpb.Lease, err error) {
+	for after := ""; ; {
+		page, err := lease.Paced(q.ctx, func() (*wirepb.LeasesAnswer, error) {
+			query := &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: in.Holder, States: []boardpb.LeaseState{state}, Limit: 1000, After: after}
+			page, _, err := q.board.Leases(q.ctx, query, client.ReadOptions{})
+			return page, err
+		})
+		for _, row := range page.GetLeases() {
+			items = append(items, row.Lease)
+		}
+		if after = page.GetNext(); after == "" {
+			return items, err
+		}
+	}
+}
+
+// markFirstTry lets one idempotency key cover any number of items. Under that key it opens a loop
+// whose label says whether the count was as expected. A retry learns the first try's verdict from
+// which of the two labels the board accepts, and its revision from the replayed answer.
+func (in itemFilter) markFirstTry(q *request, state boardpb.LeaseState, expected bool) (verdict bool, mark *boardpb.Result, err error) {
+	if q.idempotencyKey == "" {
+		return expected, nil, nil
+	}
+	digest := sha256.Sum256(fmt.Appendf(nil, "%d %q %q %d", state, in.Pattern, in.Holder, *in.Expect))
+	for _, verdict = range []bool{expected, !expected} {
+		op := &boardpb.LoopOpen{TtlMs: 1, Label: fmt.Sprintf("requeue %.8x, count as expected: %t", digest, verdict)}
+		mark, err = q.bulkStep(q.idempotencyKey, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
+		if !errors.Is(err, client.ErrRequestIDReused) {
+			break
+		}
+	}
+	return verdict, mark, err
+}
+
+// unchangedSince drops the items that have entered their state since the first try.
+func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([]*boardpb.Lease, error) {
+	first, err := lease.Paced(q.ctx, func() (*boardpb.Loop, error) {
+		got, _, err := q.board.LoopStatus(q.ctx, mark.Loop, client.ReadOptions{})
+		return got.GetLoop(), err
+	})
+	return slices.DeleteFunc(items, func(l *boardpb.Lease) bool { // partial work also gives a lease a new revision
+		return l.Rev > mark.Rev && max(l.AcquiredTMs, l.EndedTMs) >= first.GetOpenedTMs()
+	}), err
+}
+
+// sendForEach stops at the first refusal. It skips an item that has left its state meanwhile.
+func sendForEach(q *request, items []*boardpb.Lease, command func(key string) *boardpb.Command) error {
+	var changed atomic.Bool
+	send := func(l *boardpb.Lease) error {
+		for {
+			_, err := q.bulkStep("", command(l.Key))
+			switch {
+			case errors.Is(err, client.ErrLimitRequests) && changed.Load() && q.ctx.Err() == nil:
+				continue // the other items have used up the caller's rate
+			case errors.Is(err, client.ErrWrongState), errors.Is(err, client.ErrNotFound):
+				return nil
+			case err == nil, errors.Is(err, client.ErrUnknown):
+				changed.Store(true)
+			}
+			return err
+		}
+	}
+	for part := range slices.Chunk(items, requeueAtOnce) {
+		var sending errgroup.Group
+		for _, l := range part {
+			sending.Go(func() error { return send(l) })
+		}
+		if err := sending.Wait(); err != nil {
+			return partlyDone(err, changed.Load())
+		}
+	}
+	return nil
+}
+
+// bulkStep sends one of a request's many commands, at the rate that the caller is allowed.
+func (q *request) bulkStep(key string, cmd *boardpb.Command) (*boardpb.Result, error) {
+	res, err := lease.Paced(q.ctx, func() (*boardpb.Result, error) {
+		return q.board.Do(client.WithIdempotencyKey(q.ctx, key), &boardpb.Command{Op: cmd.Op})
+	})
+	if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return nil, refuse(res)
+	}
+	return res, err
+}
+
+// partlyDone keeps the error of a later step from saying that nothing was done.
+func partlyDone(err error, begun bool) error {
+	if !begun {
+		return err
+	}
+	res := proto.CloneOf(resultOf(err))
+	res.Message += "; some of the items may have been changed already"
+	if res.Code == boardpb.Code_CODE_UNAVAILABLE {
+		res.Proposed, res.Hint = boardpb.Proposed_PROPOSED_UNKNOWN, "send the request again to change the rest"
+	}
+	return refuse(res)
+}

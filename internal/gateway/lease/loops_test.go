@@ -1,0 +1,164 @@
+package lease_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	"raftboard/fsm"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/gateway/lease"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+type fixture struct {
+	lease.Loops
+	who   lease.Caller
+	board *client.Board
+}
+
+// run starts a node that tells trace of every command that it applies to a board.
+func run(t *testing.T, trace func(*boardpb.Command), test func(*testing.T, *fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Hop: time.Millisecond, Configure: func(_ int, c *transport.Config) {
+			c.Trace = func(r fsm.TraceRecord) {
+				if trace != nil && r.Command.GetBoard() != "" {
+					trace(r.Command)
+				}
+			}
+		}})
+		c, err := client.Dial(client.Config{Endpoints: cluster.Addrs(), As: "ann", Dialer: cluster.Dial})
+		check(t, err)
+		defer func() { check(t, c.Close()) }()
+		test(t, &fixture{who: lease.Caller{Client: c, Board: "default"}, board: c.Board("default")})
+	})
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (f *fixture) grant(t *testing.T, req lease.Request) lease.Grant {
+	t.Helper()
+	grants, res, err := f.Claim(t.Context(), f.who, req)
+	if len(grants) != 1 {
+		t.Fatalf("no grant: %v, %v", res, err)
+	}
+	return grants[0]
+}
+
+func (f *fixture) write(t *testing.T) (loop string) {
+	t.Helper()
+	check(t, f.With(t.Context(), f.who, func(l *client.Loop) error {
+		loop = l.ID()
+		_, err := l.Set(t.Context(), "results/ann/x", []byte("1"), client.SetOptions{Overwrite: true})
+		return err
+	}))
+	return loop
+}
+
+func TestAnAgentsCallsRenewItsLeasesAtLittleCost(t *testing.T) {
+	var commands atomic.Int64
+	run(t, func(*boardpb.Command) { commands.Add(1) }, func(t *testing.T, f *fixture) {
+		f.who.Agent, f.who.Renew = "a", true
+		held := f.grant(t, lease.Request{Key: "claims/a", TTLMs: new(int64(20_000)), WaitMs: 1000}).Handle
+		commands.Store(0)
+		for range 20 {
+			f.write(t)
+		}
+		if commands.Load() != 20 {
+			t.Errorf("20 writes took %d commands", commands.Load())
+		}
+		for range 4 {
+			time.Sleep(15 * time.Second)
+			f.write(t)
+		}
+		_, err := f.Heartbeat(t.Context(), f.who, held, nil)
+		check(t, err)
+
+		check(t, f.board.AttachLoop(held.Loop).Close(t.Context()))
+		if f.write(t) == held.Loop {
+			t.Error("the agent still uses its closed loop")
+		}
+	})
+}
+
+func TestAnAgentGetsANewLoopOnANewBoard(t *testing.T) {
+	run(t, nil, func(t *testing.T, f *fixture) {
+		f.who.Agent = "a"
+		old := f.write(t)
+		_, err := f.who.Client.DeleteBoard(t.Context(), "default")
+		check(t, err)
+		if f.write(t) == old {
+			t.Error("the agent still uses a loop of the deleted board")
+		}
+	})
+}
+
+func TestAGrantThatCrossesAHangUpIsKeptOnlyForARetry(t *testing.T) {
+	for _, key := range []string{"", "k"} {
+		for _, waitMs := range []int64{0, 5000} {
+			var hangUp context.CancelFunc
+			run(t, func(c *boardpb.Command) {
+				if c.GetClaim() != nil {
+					hangUp()
+				}
+			}, func(t *testing.T, f *fixture) {
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				hangUp, f.who.Key = cancel, key
+				req := lease.Request{Key: "claims/a", WaitMs: waitMs}
+				if _, _, err := f.Claim(ctx, f.who, req); err == nil {
+					t.Fatal("the claim outran the hang-up")
+				}
+				g := f.grant(t, req)
+				if kept := g.Handle.Generation == 1; kept != (key != "") || g.Attempt != 1 {
+					t.Errorf("with key %q and wait %d the next claim got %v", key, waitMs, g.Result)
+				}
+			})
+		}
+	}
+}
+
+func TestClaimsOfOnePrincipalUseUpNeitherKeysNorLoops(t *testing.T) {
+	run(t, nil, func(t *testing.T, f *fixture) {
+		const workers = 100
+		var group errgroup.Group
+		var last [workers]lease.Handle
+		for w := range workers {
+			group.Go(func() error {
+				for n := range state.IdemPerPrincipal/workers + 1 {
+					who := f.who
+					who.Key = fmt.Sprintf("lane:%024x:%012x", w, n+1)
+					grants, res, err := f.Claim(t.Context(), who, lease.Request{Key: fmt.Sprint("claims/", w)})
+					if len(grants) != 1 {
+						return fmt.Errorf("no grant: %v, %w", res, err)
+					}
+					last[w], who.Key = grants[0].Handle, lease.NextKey(who.Key)
+					if _, err := f.Release(t.Context(), who, last[w], true); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		}
+		check(t, group.Wait())
+		time.Sleep(15 * time.Second)
+		for _, h := range last {
+			if got, _, err := f.board.LoopStatus(t.Context(), h.Loop, client.ReadOptions{}); got.GetLoop().GetState() != boardpb.LoopState_LOOP_STATE_ENDED {
+				t.Fatalf("a private loop lives on: %v, %v", got, err)
+			}
+		}
+	})
+}
