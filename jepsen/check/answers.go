@@ -35,6 +35,9 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 			reported = true
 			continue
 		}
+		if gatewayStep(op, r.Command) {
+			continue
+		}
 		attempts[identityOf(r)] = true
 		if r.OK() {
 			done = append(done, r)
@@ -50,9 +53,9 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 	}
 	say := func(f Finding) { found = append(found, f.of(op.ID)) }
 	switch {
-	case len(done) > 1 && op.Kind == history.Keepalive: // it has no identity: doing it twice is doing it once
+	case len(done) > 1 && (op.Kind == history.Keepalive || op.Kind == history.Renew && done[0].Command.Seq == 0): // a retry has no identity: doing it twice is doing it once
 		if op.Outcome == history.Failed {
-			say(violation("R3", "a keepalive that was answered %s was done", op.Result.Answer).at(done[0].Index))
+			say(violation("R3", "a %s that was answered %s was done", op.Kind, op.Result.Answer).at(done[0].Index))
 		}
 	case len(done) > 1:
 		say(violation("S1", "one %s took effect %d times", op.Kind, len(done)).at(done[1].Index))
@@ -75,6 +78,12 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 		say(violation("R4", "a conflict that outlived the retries was not reported"))
 	}
 	return found
+}
+
+// gatewayStep tells the commands that a node adds to an HTTP request: it opens a loop for it, and
+// renews a lease before it repeats the grant.
+func gatewayStep(op *history.Op, c *boardpb.Command) bool {
+	return c.GetLoopOpen() != nil || c.GetHeartbeat() != nil && (op.Kind == history.Claim || op.Kind == history.ClaimNext)
 }
 
 // lastLook is the view that an answer is of. Where the text of one is gone the client looks again, and a

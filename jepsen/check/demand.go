@@ -11,7 +11,7 @@ import (
 // faults: the table workload × nemesis.
 func Demanded(run history.Run) Demand {
 	var d Demand
-	switch run.Workload {
+	switch run.Load() {
 	case "register":
 		d.Kinds = []history.Kind{history.Get, history.Set, history.Delete, history.Mutate}
 		d.States = []State{Conflicted}
@@ -44,8 +44,11 @@ func Demanded(run history.Run) Demand {
 		d.Kinds = []history.Kind{history.Post, history.ClaimNext, history.Partial, history.Complete}
 		d.States = append([]State{Renewed, BehindBacklog}, workStates(run, 80)...)
 	case "retry":
-		d.Kinds = []history.Kind{history.Append, history.Set, history.LoopClose}
-		d.States = []State{Resent, Conflicted, Abandoned, BodyReused, AfterEnd}
+		d.Kinds = []history.Kind{history.Append, history.Set}
+		d.States = []State{Resent, Conflicted, BodyReused}
+		if !run.OverHTTP() { // only seqs lead to these
+			d.Kinds, d.States = append(d.Kinds, history.LoopClose), append(d.States, Abandoned, AfterEnd)
+		}
 	case "stale-reads":
 		d.Kinds = []history.Kind{history.Set, history.Get, history.GetAtLeast, history.GetStale}
 	case "feed":
@@ -62,7 +65,7 @@ func Demanded(run history.Run) Demand {
 	}
 	for _, nemesis := range strings.Split(run.Nemesis, ",") {
 		d.Faults = append(d.Faults, faultsOf(nemesis))
-		d.States = append(d.States, statesOf(nemesis, run.Workload)...)
+		d.States = append(d.States, statesOf(nemesis, run.Load())...)
 	}
 	if run.Time > 0 {
 		d.BeforeFault = max(int(float64(run.Rate)*Baseline(run.Time).Seconds()*leastOfRate), leastBefore)

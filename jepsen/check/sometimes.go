@@ -62,7 +62,7 @@ func Sometimes(h *history.History, a *Order) map[State]int {
 			n[Unseen]++
 		case r.Command.GetReportConflict() != nil && r.OK():
 			n[FourConflicts]++
-		case r.Command.GetLoopKeepalive() != nil && r.OK():
+		case r.Command.GetLoopKeepalive() != nil && r.OK(), h.Run.OverHTTP() && r.Command.GetHeartbeat() != nil && r.OK():
 			n[Renewed]++
 		case (r.Command.GetClaim() != nil || r.Command.GetClaimNext() != nil) && r.OK() && !r.Result.Renewed:
 			if p := r.Result.Previous; len(p) > 0 && p[0].EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED {

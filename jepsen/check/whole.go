@@ -58,7 +58,7 @@ func Whole(h *history.History) Judgement {
 
 // ofWorkload runs the checkers that only one kind of load can be judged by.
 func (e *evidence) ofWorkload() []Finding {
-	switch e.Run.Workload {
+	switch e.Run.Load() {
 	case "register":
 		return Registers(e.decided, patience)
 	case "append":

@@ -133,7 +133,7 @@ func (n *node) data() string {
 func (n *node) args(trace string) []string {
 	args := []string{"serve", "--auth", cmp.Or(n.c.opt.Auth, transport.AuthOff), "--node-name", n.name,
 		"--data-dir", n.data(), "--grpc-addr", nodeAddr(n.index) + ":" + grpcPort, "--raft-addr", nodeAddr(n.index) + ":" + raftPort,
-		"--admin-addr", "", "--log-format", "text", "--trace-file", trace}
+		"--http-addr", httpAddr(n.index), "--admin-addr", "", "--log-format", "text", "--trace-file", trace}
 	args = append(args, n.secure...)
 	if n.c.opt.Auth == "" {
 		args = append(args, "--unsafe-no-auth-on-network")

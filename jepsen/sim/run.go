@@ -12,6 +12,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/fsm"
+	"raftboard/internal/gateway"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/nemesis"
 	"raftboard/jepsen/planted"
@@ -29,6 +30,8 @@ type Options struct {
 	Dir   string        // of data directories; the caller removes it
 	// Compact makes logs small, so that snapshots and compaction happen in seconds.
 	Compact bool
+	// HTTP makes the nodes serve HTTP too.
+	HTTP bool
 }
 
 // With Compact a log is cut every second or two, to a few entries behind the oldest snapshot.
@@ -108,6 +111,9 @@ func (r *Run) configure(i int, cfg *transport.Config) {
 			role = "down"
 		}
 		r.Log.Role(history.Role{Node: name, Life: life, Term: c.Term, Role: role})
+	}
+	if r.o.HTTP {
+		cfg.HTTPAddr, cfg.Gateway = r.httpAddr(i), gateway.New
 	}
 	if r.o.Compact {
 		cfg.SnapshotThreshold, cfg.SnapshotInterval, cfg.TrailingLogs = compactEntries, compactEvery, compactTrailing

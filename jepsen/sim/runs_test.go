@@ -110,7 +110,7 @@ func record(t *testing.T, p suite.Plan) (rec suite.Recording) {
 	defer os.RemoveAll(dir)
 	left := bubble(t, func() {
 		log := history.NewLog(p.Describe())
-		run, err := sim.Open(log, sim.Options{Nodes: p.Nodes, Hop: hop(p.Seed), Dir: dir, Compact: p.Needs().Compact})
+		run, err := sim.Open(log, sim.Options{Nodes: p.Nodes, Hop: hop(p.Seed), Dir: dir, Compact: p.Needs().Compact, HTTP: p.Describe().OverHTTP()})
 		if run != nil {
 			defer run.Close()
 		}

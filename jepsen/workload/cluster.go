@@ -39,6 +39,8 @@ type Env struct {
 	Stop    <-chan struct{} // closed when no new work is to be invented any more; nil: never
 	// Credentials says that the nodes check them: a name is not believed because somebody states it.
 	Credentials bool
+
+	web HTTPCluster // nil unless the workload runs over HTTP
 }
 
 // loading is a context that ends when no new work is to be invented any more.
@@ -114,7 +116,7 @@ func rest(ctx context.Context, d time.Duration) bool {
 func (e Env) call(ctx context.Context, op history.Op, do func(context.Context) (*boardpb.Result, error)) (*boardpb.Result, error) {
 	op.Board = e.Board
 	rec := e.Log.Begin(op)
-	res, err := do(client.WithCallID(ctx, rec.CallID()))
+	res, err := do(client.WithCallID(context.WithValue(ctx, callID{}, rec.CallID()), rec.CallID()))
 	e.Log.End(rec, func(o *history.Op) { settle(o, res, err) })
 	return res, err
 }

@@ -34,6 +34,7 @@ type holder struct {
 	name, as string
 	c        *client.Client
 	b        *client.Board
+	web      *httpCaller // nil over gRPC
 	dice     *rand.Rand
 	manual   bool // it renews by operations of its own
 	first    fate // that it comes to; later ones are drawn
@@ -120,7 +121,7 @@ func (o *holder) call(op history.Op, do func(context.Context) (*boardpb.Result, 
 	ctx, cancel := context.WithTimeout(o.identified(o.hard), callPatience)
 	defer cancel()
 	op.Client = o.name
-	if o.loop != nil {
+	if o.loop != nil && op.Loop == "" {
 		op.Loop = o.loop.ID()
 	}
 	_, err := o.env.call(ctx, op, do)
@@ -140,11 +141,18 @@ func (o *holder) identified(ctx context.Context) context.Context {
 	return client.WithIdempotencyKey(ctx, fmt.Sprintf("%s.%d", o.name, o.writes))
 }
 
-func (o *holder) claim(work context.Context, key string) (lease *client.Lease) {
+func (o *holder) claim(work context.Context, key string) (lease heldLease) {
 	opts := client.ClaimOptions{Duration: time.Duration(1500+500*o.dice.IntN(4)) * time.Millisecond, Takeover: o.dice.IntN(2) == 0, Timeout: callPatience}
 	op := history.Op{Client: o.name, Loop: o.loop.ID(), Kind: history.Claim, Key: key, Args: history.Args{Takeover: opts.Takeover}}
+	if o.web != nil && !o.manual {
+		op.Loop = "" // the node opens one
+	}
 	_, err := o.env.call(work, op, func(work context.Context) (res *boardpb.Result, err error) {
-		lease, res, err = o.loop.Claim(o.identified(work), key, opts)
+		if o.web != nil {
+			lease, res, err = o.web.claim(work, op.Loop, members{"key": key}, opts)
+		} else {
+			lease, res, err = heldOverGRPC(o.loop.Claim(o.identified(work), key, opts))
+		}
 		return res, err
 	})
 	if errors.Is(err, client.ErrLoopEnded) {
@@ -155,7 +163,7 @@ func (o *holder) claim(work context.Context, key string) (lease *client.Lease) {
 }
 
 // step is one operation under a lease.
-func (o *holder) step(lease *client.Lease) {
+func (o *holder) step(lease heldLease) {
 	if o.manual && time.Since(o.kept) > lease.Duration()/4 {
 		o.keepalive(lease)
 		return
@@ -166,50 +174,49 @@ func (o *holder) step(lease *client.Lease) {
 	case n < 80:
 		o.fenced(lease)
 	case n < 92:
-		o.call(o.under(lease, history.Renew), func(ctx context.Context) (*boardpb.Result, error) { return lease.Heartbeat(ctx, 0) })
+		o.call(o.under(lease, history.Renew), lease.renew)
 	default:
-		o.call(o.under(lease, history.Delete), func(ctx context.Context) (*boardpb.Result, error) { return lease.Delete(ctx, 0) })
+		o.call(o.under(lease, history.Delete), lease.deleteKey)
 	}
 }
 
-func (o *holder) under(lease *client.Lease, kind history.Kind) history.Op {
-	return history.Op{Kind: kind, Key: lease.Key(), Args: history.Args{Generation: lease.Generation()}}
+func (o *holder) under(lease heldLease, kind history.Kind) history.Op {
+	return history.Op{Kind: kind, Loop: lease.loopID(), Key: lease.Key(), Args: history.Args{Generation: lease.Generation()}}
 }
 
-func (o *holder) value(lease *client.Lease) string {
+func (o *holder) value(lease heldLease) string {
 	o.writes++
 	return fmt.Sprintf(`{"generation":%d,"by":"%s.%d"}`, lease.Generation(), o.name, o.writes)
 }
 
 // guarded writes the key itself, and outside what knows of the lease by its generation alone.
-func (o *holder) guarded(lease *client.Lease) {
+func (o *holder) guarded(lease heldLease) {
 	o.out.write(o.name, lease.Key(), lease.Generation())
 	op := o.under(lease, history.Guarded)
 	op.Args.Value = o.value(lease)
 	o.call(op, func(ctx context.Context) (*boardpb.Result, error) {
-		return lease.Set(ctx, []byte(op.Args.Value), client.SetOptions{})
+		return lease.overwrite(ctx, []byte(op.Args.Value))
 	})
 }
 
 // fenced writes something else on the condition that the lease lives.
-func (o *holder) fenced(lease *client.Lease) {
+func (o *holder) fenced(lease heldLease) {
 	op := o.under(lease, history.Fenced)
 	op.Key, op.Args.ForClaim, op.Args.Value = "log"+lease.Key()[len("lease"):], lease.Key(), o.value(lease)
-	loop := lease.Loop()
 	o.call(op, func(ctx context.Context) (*boardpb.Result, error) {
-		return loop.Append(ctx, op.Key, []byte(op.Args.Value), client.AppendOptions{Fence: lease.For()})
+		return lease.appendFenced(ctx, op.Key, []byte(op.Args.Value))
 	})
 }
 
-func (o *holder) keepalive(lease *client.Lease) {
-	loop, sent := lease.Loop(), time.Now()
-	if err := o.call(history.Op{Kind: history.Keepalive}, loop.Keepalive); err == nil {
+func (o *holder) keepalive(lease heldLease) {
+	sent := time.Now()
+	if err := o.call(history.Op{Kind: history.Keepalive}, lease.renewLoop); err == nil {
 		o.kept = sent
 	}
 }
 
 // giveBack ends a lease in order. From the moment that is sent the holder believes nothing.
-func (o *holder) giveBack(lease *client.Lease, b *belief) {
+func (o *holder) giveBack(lease heldLease, b *belief) {
 	if b.over() {
 		if o.dice.IntN(2) == 0 { // it was lost: one more write shows that it is
 			o.guarded(lease)
@@ -225,13 +232,13 @@ func (o *holder) giveBack(lease *client.Lease, b *belief) {
 		op.Args.Reason = "the dice said so"
 		o.call(op, func(ctx context.Context) (*boardpb.Result, error) { return lease.Fail(ctx, op.Args.Reason, 0) })
 	default:
-		closeLoop(o.hard, o.loop)
+		lease.closeLoop(o.hard)
 		o.loop = nil
 	}
 }
 
 // crash leaves everything as it is: the process is gone, and tells nobody.
-func (o *holder) crash(lease *client.Lease, b *belief) {
+func (o *holder) crash(lease heldLease, b *belief) {
 	o.crashed = true
 	b.end(history.BeliefCrashed)
 	at := o.env.Log.Now()
@@ -242,7 +249,7 @@ func (o *holder) crash(lease *client.Lease, b *belief) {
 
 // silent stops renewing: it lets the lease go, which tells the servers, or, where it renews by
 // hand, just does nothing until its own clock says that it is over. Then it writes once more.
-func (o *holder) silent(lease *client.Lease, b *belief) {
+func (o *holder) silent(lease heldLease, b *belief) {
 	f := history.Fault{Name: "silent", Targets: []string{o.name}, Start: o.env.Log.Now(),
 		Witness: fmt.Sprintf("renewed generation %d of %s no more", lease.Generation(), lease.Key())}
 	if !o.manual {
@@ -264,7 +271,7 @@ func (o *holder) silent(lease *client.Lease, b *belief) {
 // pause stops the process: nothing reaches it, and it looks at no clock, for up to a few times
 // as long as the lease lives, or until somebody else has the key. When it runs again, the
 // first thing it does is to go on where it was.
-func (o *holder) pause(lease *client.Lease, b *belief) {
+func (o *holder) pause(lease heldLease, b *belief) {
 	f := history.Fault{Name: "pause", Targets: []string{o.name}, Start: o.env.Log.Now()}
 	b.freeze()
 	thaw := o.env.Cluster.Freeze(o.as)
@@ -295,7 +302,7 @@ func (o *holder) pause(lease *client.Lease, b *belief) {
 // belief watches what its client believes of one lease.
 type belief struct {
 	env   Env
-	lease *client.Lease
+	lease heldLease
 	stop  func() bool
 	fired chan struct{} // closed when the lease's context is over and that was seen
 
@@ -305,7 +312,7 @@ type belief struct {
 	frozen bool
 }
 
-func believe(e Env, name string, lease *client.Lease, manual bool) *belief {
+func believe(e Env, name string, lease heldLease, manual bool) *belief {
 	b := &belief{env: e, lease: lease, fired: make(chan struct{}), rec: history.Belief{Client: name, Board: e.Board, Key: lease.Key(),
 		Generation: lease.Generation(), Duration: lease.Duration(), From: e.Log.Now(), Manual: manual}}
 	b.stop = context.AfterFunc(lease.Context(), func() {

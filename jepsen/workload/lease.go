@@ -68,9 +68,14 @@ func (l Lease) Run(ctx context.Context, e Env) error {
 		return err
 	}
 	defer c.Close()
+	web, err := e.dialHTTP("forcer", 0)
+	if err != nil {
+		return err
+	}
+	defer web.close()
 	var group sync.WaitGroup
 	defer group.Wait()
-	h := &house{env: e, load: load, hard: ctx, keys: newSerials(l.Keys, perLease), out: newOutside(e.Log), forcer: c,
+	h := &house{env: e, load: load, hard: ctx, keys: newSerials(l.Keys, perLease), out: newOutside(e.Log), forcer: c, webForcer: web,
 		forcing: make(chan struct{}, 1), pace: e.pace(l.Holders), calm: l.Calm, most: l.Holders / 3}
 	for i := range l.Holders {
 		group.Go(func() { h.lodge(i) })
@@ -83,12 +88,13 @@ func (l Lease) Run(ctx context.Context, e Env) error {
 
 // house is what the holders of one run share.
 type house struct {
-	env    Env
-	load   context.Context // ends when nothing new is to be invented
-	hard   context.Context // ends when the run has to return
-	keys   *serials
-	out    *outside
-	forcer *client.Client
+	env       Env
+	load      context.Context // ends when nothing new is to be invented
+	hard      context.Context // ends when the run has to return
+	keys      *serials
+	out       *outside
+	forcer    *client.Client
+	webForcer *httpCaller // nil over gRPC
 	// forcing holds one: the forcer does one thing at a time. It is no mutex, because virtual time
 	// passes while somebody waits.
 	forcing chan struct{}
@@ -105,11 +111,15 @@ func (h *house) key(i int) string { return fmt.Sprintf("lease/%d-%d", i, max(1, 
 func (h *house) lodge(i int) {
 	as := fmt.Sprintf("holder-%d", i+1)
 	for life := 1; h.load.Err() == nil; life++ {
+		web, err := h.env.dialHTTP(as, i%len(h.env.Cluster.Nodes()))
+		if err != nil {
+			return
+		}
 		c, err := h.env.Cluster.Dial(as, i%len(h.env.Cluster.Nodes()))
 		if err != nil {
 			return
 		}
-		o := &holder{house: h, name: fmt.Sprintf("%s/%d", as, life), as: as, c: c, b: c.Board(h.env.Board),
+		o := &holder{house: h, name: fmt.Sprintf("%s/%d", as, life), as: as, c: c, web: web, b: c.Board(h.env.Board),
 			dice: h.env.dice(100*life + i), manual: i%2 == 1}
 		o.due = time.Now().Add(fateEvery/2 + time.Duration(o.dice.Int64N(int64(fateEvery))))
 		if life == 1 { // soon each of these has happened once
@@ -117,6 +127,7 @@ func (h *house) lodge(i int) {
 			o.due = time.Now().Add(fateEvery/5 + time.Duration(o.dice.Int64N(int64(fateEvery/5))))
 		}
 		o.run()
+		web.close()
 		c.Close()
 		rest(h.load, time.Second+time.Duration(o.dice.Int64N(int64(goneMost))))
 	}
@@ -142,6 +153,9 @@ func (h *house) forceOff(key, reason string) error {
 	ctx, cancel := context.WithTimeout(h.hard, callPatience)
 	defer cancel()
 	_, err := h.env.call(ctx, op, func(ctx context.Context) (*boardpb.Result, error) {
+		if h.webForcer != nil {
+			return h.webForcer.call(ctx, post("/items/release", members{"key": key, "reason": reason})).result()
+		}
 		return h.forcer.Board(h.env.Board).ForceRelease(ctx, key, reason)
 	})
 	return err
@@ -149,7 +163,7 @@ func (h *house) forceOff(key, reason string) error {
 
 // unseat takes the key of a holder that was away for long and that nobody has succeeded:
 // elections prolong leases, and in a run that is full of them nobody would come back too late.
-func (h *house) unseat(lease *client.Lease) {
+func (h *house) unseat(lease heldLease) {
 	if h.moved(h.hard, lease.Key()) == lease.Generation() {
 		_ = h.forceOff(lease.Key(), "its holder does not come back") // what became of it is in the record
 	}

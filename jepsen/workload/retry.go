@@ -61,19 +61,23 @@ func (w Retry) Run(ctx context.Context, e Env) error {
 	defer cancel()
 	w.Clients = cmp.Or(w.Clients, max(e.Rate/12, 4))
 	w.Keyed = cmp.Or(w.Keyed, w.Clients/2)
+	if e.web != nil { // HTTP has idempotency keys, but no seqs
+		w.Clients, w.Keyed = 0, w.Clients+w.Keyed
+	}
 	var group sync.WaitGroup
 	defer group.Wait()
 	for i := range w.Clients + w.Keyed {
 		r := &resender{env: e, as: fmt.Sprintf("retry-%d", i+1), dice: e.dice(i), versions: map[string]uint64{}}
+		var err error
 		if i >= w.Clients {
 			r.as, r.keyed = fmt.Sprintf("keyed-%d", i+1-w.Clients), true
+			r.web, err = e.dialHTTP(r.as, 0)
 		} else {
-			c, err := e.Cluster.Dial(r.as, i%len(e.Cluster.Nodes()))
-			if err != nil {
-				cancel()
-				return err
-			}
-			r.c = c
+			r.c, err = e.Cluster.Dial(r.as, i%len(e.Cluster.Nodes()))
+		}
+		if err != nil {
+			cancel()
+			return err
 		}
 		group.Go(func() { r.run(ctx, load, e.pace(w.Clients+w.Keyed)) })
 	}
@@ -103,6 +107,7 @@ type resender struct {
 	as       string
 	keyed    bool
 	c        *client.Client // opens loops; nil without any
+	web      *httpCaller    // nil over gRPC
 	dice     *rand.Rand
 	versions map[string]uint64 // last seen of a cell
 	written  int
@@ -113,6 +118,7 @@ type resender struct {
 }
 
 func (r *resender) run(ctx, load context.Context, pace time.Duration) {
+	defer r.web.close()
 	if r.c != nil {
 		defer r.c.Close()
 	}
@@ -290,6 +296,9 @@ func (r *resender) tell(ctx context.Context, hand string, node int, a attempt, w
 	}
 	op := history.Op{Client: hand, Loop: a.loop, Seq: a.seq, Kind: a.kind, Key: a.key,
 		Args: history.Args{Value: a.value, IfVersion: a.ifVersion, Floor: a.floor, Identity: a.identity}}
+	if r.web != nil {
+		return r.web.writeAt(ctx, node, op)
+	}
 	cmd := a.body()
 	cmd.Board, cmd.Loop, cmd.Seq, cmd.Floor, cmd.IdempotencyKey = r.env.Board, a.loop, a.seq, a.floor, a.identity
 	return r.env.applyAt(ctx, node, r.as, op, cmd)

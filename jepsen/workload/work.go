@@ -116,8 +116,13 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 	}
 	watching, unwatch := context.WithCancel(ctx)
 	defer unwatch() // before the wait
-	group.Go(func() { s.unpark(watching) })
-	s.post()
+	posting, err := e.dialHTTP("poster", 0)
+	unparking, err2 := e.dialHTTP("poster", 1)
+	if err := cmp.Or(err, err2); err != nil {
+		return err
+	}
+	group.Go(func() { s.unpark(watching, unparking) })
+	s.post(posting)
 	return nil
 }
 
@@ -140,7 +145,8 @@ func (s *staff) interval() time.Duration {
 
 // post puts items on the board while the load lasts, and then waits until the board counts
 // them all as done.
-func (s *staff) post() {
+func (s *staff) post(web *httpCaller) {
+	defer web.close()
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-1)
 	lost := time.Duration(-1) // when the last post was called whose outcome is unknown
 	var posted []string
@@ -150,7 +156,12 @@ func (s *staff) post() {
 		op := history.Op{Client: "poster", Kind: history.Post, Key: key, Args: history.Args{Value: value}}
 		callCtx, cancel := context.WithTimeout(s.hard, shortly(dice))
 		_, err := s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) {
-			if i%3 == 2 {
+			switch ordered := i%3 == 2; {
+			case web != nil && ordered:
+				return web.postItem(ctx, orderedItem(key, value, posted, dice))
+			case web != nil:
+				return web.postItem(ctx, &boardpb.Item{Key: key, Value: []byte(value)})
+			case ordered:
 				return b.Enqueue(ctx, &boardpb.Enqueue{Items: []*boardpb.Item{orderedItem(key, value, posted, dice)}})
 			}
 			return b.Post(ctx, key, []byte(value))
@@ -176,7 +187,8 @@ func (s *staff) post() {
 }
 
 // unpark gives items back that were tried out, until ctx ends.
-func (s *staff) unpark(ctx context.Context) {
+func (s *staff) unpark(ctx context.Context, web *httpCaller) {
+	defer web.close()
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-2)
 	parked := &wirepb.LeasesQuery{Pattern: items, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_PARKED}}
 	for rest(ctx, time.Second/2) {
@@ -187,7 +199,12 @@ func (s *staff) unpark(ctx context.Context) {
 		for _, row := range got.Leases {
 			op := history.Op{Client: "unparker", Kind: history.Unpark, Key: row.Lease.Key}
 			callCtx, cancel := context.WithTimeout(ctx, shortly(dice))
-			_, _ = s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) { return b.Unpark(ctx, op.Key) })
+			_, _ = s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) {
+				if web != nil {
+					return web.call(ctx, post("/items/unpark", members{"key": op.Key})).result()
+				}
+				return b.Unpark(ctx, op.Key)
+			})
 			cancel()
 		}
 	}
@@ -196,11 +213,15 @@ func (s *staff) unpark(ctx context.Context) {
 // employ runs one worker and, where it crashes, its successor.
 func (s *staff) employ(ctx context.Context, i int, name string) {
 	for life := 1; ctx.Err() == nil; life++ {
+		web, err := s.env.dialHTTP(name, i%len(s.env.Cluster.Nodes()))
+		if err != nil {
+			return
+		}
 		c, err := s.env.Cluster.Dial(name, i%len(s.env.Cluster.Nodes()))
 		if err != nil {
 			return
 		}
-		p := &process{staff: s, name: fmt.Sprintf("%s/%d", name, life), as: name, c: c, dice: s.env.dice(100*life + i)}
+		p := &process{staff: s, name: fmt.Sprintf("%s/%d", name, life), as: name, c: c, web: web, dice: s.env.dice(100*life + i)}
 		p.crashes, p.pauses, p.fails = i == 0, i == 1, i == 2
 		p.next = early
 		if life == 1 {
@@ -213,6 +234,7 @@ func (s *staff) employ(ctx context.Context, i int, name string) {
 		}
 		p.run(ctx)
 		lay()
+		web.close()
 		c.Close()
 		if !p.crashed {
 			return

@@ -32,6 +32,7 @@ type process struct {
 	*staff
 	name, as        string
 	c               *client.Client
+	web             *httpCaller // nil over gRPC
 	dice            *rand.Rand
 	crashes, pauses bool
 	fails           bool
@@ -89,11 +90,19 @@ func (p *process) item(ctx context.Context) bool {
 	}
 	work, cancel := context.WithCancel(p.hard)
 	defer cancel()
-	var lease *client.Lease
+	var lease heldLease
 	pattern := p.work.claimPattern(p.dice)
 	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: pattern}}
+	if p.web != nil {
+		op.Loop = "" // the node opens one
+	}
 	_, err := p.env.call(work, op, func(work context.Context) (res *boardpb.Result, err error) {
-		lease, res, err = p.loop.ClaimNext(work, pattern, client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)})
+		opts := client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)}
+		if p.web != nil {
+			lease, res, err = p.web.claim(work, "", members{"next": pattern}, opts)
+		} else {
+			lease, res, err = heldOverGRPC(p.loop.ClaimNext(work, pattern, opts))
+		}
 		return res, err
 	})
 	if errors.Is(err, client.ErrLoopEnded) {
@@ -133,7 +142,7 @@ func (p *process) item(ctx context.Context) bool {
 }
 
 // failsOneIn: what was failed once is often failed again, so that items are tried out.
-func failsOneIn(lease *client.Lease) int {
+func failsOneIn(lease heldLease) int {
 	if last := lease.Previous(); len(last) > 0 && last[0].EndedBy == boardpb.EndedBy_ENDED_BY_FAILED {
 		return 2
 	}
@@ -142,29 +151,29 @@ func failsOneIn(lease *client.Lease) int {
 
 // inherited says that the item was lost by somebody. Who takes it over mostly looks at what was
 // left for a while, so that a holder that is back meets it at work, and not done.
-func inherited(lease *client.Lease) bool {
+func inherited(lease heldLease) bool {
 	p := lease.Previous()
 	return len(p) > 0 && p[0].EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED
 }
 
 // partial stores half of the work under the claim.
-func (p *process) partial(ctx context.Context, lease *client.Lease) {
+func (p *process) partial(ctx context.Context, lease heldLease) {
 	key := p.resultsKey(lease, fmt.Sprintf("part-%d", lease.Generation()))
 	args := history.Args{Value: fmt.Sprintf("%q", p.name+" half"), Generation: lease.Generation(), ForClaim: lease.Key()}
-	op := history.Op{Client: p.name, Loop: lease.Loop().ID(), Kind: history.Partial, Key: key, Args: args}
+	op := history.Op{Client: p.name, Loop: lease.loopID(), Kind: history.Partial, Key: key, Args: args}
 	ctx, cancel := context.WithTimeout(ctx, shortly(p.dice))
 	defer cancel()
 	p.env.call(ctx, op, func(ctx context.Context) (*boardpb.Result, error) {
-		return p.loop.Set(ctx, key, []byte(args.Value), lease.Attach(client.SetOptions{Overwrite: true}))
+		return lease.setPartial(ctx, key, []byte(args.Value))
 	})
 }
 
-func (p *process) resultsKey(lease *client.Lease, what string) string {
+func (p *process) resultsKey(lease heldLease, what string) string {
 	return "results/" + p.as + "/" + strings.TrimPrefix(lease.Key(), "claims/") + "-" + what
 }
 
 // crash leaves everything as it is: the process is gone, and tells nobody.
-func (p *process) crash(lease *client.Lease) {
+func (p *process) crash(lease heldLease) {
 	p.crashed = true
 	at := p.env.Log.Now()
 	p.c.Close()
@@ -173,7 +182,7 @@ func (p *process) crash(lease *client.Lease) {
 }
 
 // pause keeps the worker from everything until another one holds its item, or a time is up.
-func (p *process) pause(ctx context.Context, lease *client.Lease) {
+func (p *process) pause(ctx context.Context, lease heldLease) {
 	f := history.Fault{Name: "pause", Targets: []string{p.name}, Start: p.env.Log.Now()}
 	thaw := p.env.Cluster.Freeze(p.as)
 	for f.Witness == "" && p.env.Log.Now()-f.Start < pauseAtMost && rest(ctx, time.Second/4) {
@@ -187,9 +196,9 @@ func (p *process) pause(ctx context.Context, lease *client.Lease) {
 	p.env.Log.Fault(f)
 }
 
-func (p *process) fail(ctx context.Context, lease *client.Lease) {
+func (p *process) fail(ctx context.Context, lease heldLease) {
 	args := history.Args{Generation: lease.Generation(), Reason: "the dice said so"}
-	op := history.Op{Client: p.name, Loop: lease.Loop().ID(), Kind: history.Fail, Key: lease.Key(), Args: args}
+	op := history.Op{Client: p.name, Loop: lease.loopID(), Kind: history.Fail, Key: lease.Key(), Args: args}
 	p.env.call(ctx, op, func(ctx context.Context) (*boardpb.Result, error) {
 		ctx, cancel := context.WithTimeout(ctx, shortly(p.dice))
 		defer cancel()
@@ -200,13 +209,13 @@ func (p *process) fail(ctx context.Context, lease *client.Lease) {
 // complete writes outside and then hands the result in, whatever the outside said: the board
 // must turn a late one away by itself. It repeats that while nobody answers: whatever became
 // of the attempts before, the board accepts at most one.
-func (p *process) complete(ctx context.Context, lease *client.Lease) {
+func (p *process) complete(ctx context.Context, lease heldLease) {
 	p.out.write(p.name, lease.Key(), lease.Generation())
 	key := p.resultsKey(lease, "result")
 	args := history.Args{Value: fmt.Sprintf("%q", fmt.Sprintf("%s %s under %d", p.name, lease.Key(), lease.Generation())),
 		Generation: lease.Generation(), ResultsKey: key}
 	for range handInTimes {
-		op := history.Op{Client: p.name, Loop: lease.Loop().ID(), Kind: history.Complete, Key: lease.Key(), Args: args}
+		op := history.Op{Client: p.name, Loop: lease.loopID(), Kind: history.Complete, Key: lease.Key(), Args: args}
 		_, err := p.env.call(ctx, op, func(ctx context.Context) (*boardpb.Result, error) {
 			ctx, cancel := context.WithTimeout(ctx, shortly(p.dice))
 			defer cancel()

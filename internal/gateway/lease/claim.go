@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/planted"
 )
 
 const (
@@ -88,7 +89,7 @@ type claim struct {
 
 func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, err error) {
 	releaseKey := func() {}
-	if c.key = c.who.Key; c.key == "" {
+	if c.key = c.who.Key; c.key == "" || planted.Bug("M43") { // the bug: a retry is a new claim
 		c.key, releaseKey = c.who.Client.ReserveKey()
 	}
 	if c.WaitMs > 0 {

@@ -33,7 +33,9 @@ type Mutant struct {
 }
 
 // Mutants lists all of them, M1 first.
-func Mutants() []Mutant { return slices.Concat(writes(), stores(), feed(), later(), medium(), queue()) }
+func Mutants() []Mutant {
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway())
+}
 
 // ByName finds one.
 func ByName(name string) (Mutant, bool) {
@@ -183,6 +185,14 @@ func medium() []Mutant {
 			Nemeses: list("kill"), Fires: list("E4"), Driver: Sim},
 		{Name: "M39", What: "what was taken back still supports its topic", Where: "fsm/transcript/fold.go", Workloads: list("transcript"),
 			Nemeses: list("kill"), Fires: list("U4"), Driver: Sim},
+	}
+}
+
+// gateway are the bugs of the HTTP face.
+func gateway() []Mutant {
+	return []Mutant{
+		{Name: "M43", What: "a claim over HTTP drops its Idempotency-Key", Where: "internal/gateway/lease/claim.go",
+			Workloads: list("work-http", "lease-http"), Nemeses: list("kill"), Fires: list("S1", "R3"), Driver: Sim},
 	}
 }
 

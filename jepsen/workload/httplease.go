@@ -1,0 +1,157 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+var errOwnClock = errors.New("no renewal was acknowledged in time")
+
+// httpLease is a lease that a script holds by its handle.
+type httpLease struct {
+	caller *httpCaller
+	grant  httpAnswer
+	letGo  context.CancelFunc // ends the heartbeats and ctx
+	ctx    context.Context
+	lose   context.CancelCauseFunc
+
+	mu       sync.Mutex
+	deadline time.Time
+	expiry   *time.Timer
+}
+
+// claim asks for the key or the next item that body names. Without a loop, the node opens one, and
+// heartbeats renew the lease until work ends. With a loop, the holder has to renew it.
+func (h *httpCaller) claim(work context.Context, loop string, body members, opts client.ClaimOptions) (heldLease, *boardpb.Result, error) {
+	ctx, cancel := context.WithTimeout(work, opts.Timeout)
+	defer cancel()
+	body["loop"], body["ttl_ms"], body["takeover"] = loop, opts.Duration.Milliseconds(), opts.Takeover
+	a := h.call(ctx, httpRequest{method: http.MethodPost, path: "/claims", body: body, fresh: true})
+	res, err := a.result()
+	if a.Outcome != "ok" {
+		return nil, res, err
+	}
+	l := &httpLease{caller: h, grant: a, deadline: a.sent.Add(time.Duration(a.ExpiresIn) * time.Millisecond)}
+	work, l.letGo = context.WithCancel(context.WithValue(work, callID{}, nil))
+	l.ctx, l.lose = context.WithCancelCause(work)
+	l.expiry = time.AfterFunc(time.Until(l.deadline), func() { l.lose(errOwnClock) })
+	if loop == "" {
+		go l.sendHeartbeats(work, h.node)
+	}
+	return l, res, nil
+}
+
+// sendHeartbeats asks the nodes in turn and waits for none, so that a dead one costs no time. The
+// first heartbeat comes early, or short work would never have one.
+func (l *httpLease) sendHeartbeats(work context.Context, node int) {
+	for pause := l.Duration() / 30; rest(work, pause); pause = l.Duration() / 6 {
+		node = l.caller.nodeAfter(node)
+		go func(node int) {
+			ctx, cancel := context.WithTimeout(work, l.Duration())
+			defer cancel()
+			l.observe(l.caller.try(ctx, node, l.heartbeat()), true)
+		}(node)
+	}
+}
+
+func (l *httpLease) route(action string) string { return "/claims/" + l.grant.Lease + "/" + action }
+
+func (l *httpLease) heartbeat() httpRequest {
+	return httpRequest{method: http.MethodPost, path: l.route("heartbeat"), fresh: true}
+}
+
+// observe updates what the holder believes.
+func (l *httpLease) observe(a httpAnswer, renews bool) {
+	if slices.Contains([]string{"lease_expired", "stale_lease", "no_lease", "not_holder", "loop_ended"}, a.Code) ||
+		slices.Contains(a.Ended, leaseName{l.Key(), l.Generation()}) {
+		l.letGo()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if until := a.sent.Add(l.Duration()); renews && a.Outcome == "ok" && l.ctx.Err() == nil && until.After(l.deadline) {
+		l.deadline = until
+		l.expiry.Reset(time.Until(until))
+	}
+}
+
+func (l *httpLease) call(ctx context.Context, r httpRequest) (*boardpb.Result, error) {
+	a := l.caller.call(ctx, r)
+	l.observe(a, r.fresh)
+	return a.result()
+}
+
+func (l *httpLease) Key() string              { return l.grant.Key }
+func (l *httpLease) Generation() uint64       { return l.grant.Generation }
+func (l *httpLease) Duration() time.Duration  { return time.Duration(l.grant.TTL) * time.Millisecond }
+func (l *httpLease) Context() context.Context { return l.ctx }
+func (l *httpLease) LetGo()                   { l.letGo() }
+func (l *httpLease) loopID() string           { return l.grant.Loop }
+
+func (l *httpLease) Previous() (all []*boardpb.Previous) {
+	for _, p := range l.grant.Previous {
+		all = append(all, &boardpb.Previous{EndedBy: boardpb.EndedBy(boardpb.EndedBy_value["ENDED_BY_"+strings.ToUpper(p.EndedBy)])})
+	}
+	return all
+}
+
+func (l *httpLease) Deadline() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.deadline
+}
+
+func (l *httpLease) Ended() client.Ended {
+	return client.Ended{OwnClock: errors.Is(context.Cause(l.ctx), errOwnClock)}
+}
+
+func (l *httpLease) Complete(ctx context.Context, result []byte, resultsKey string) (*boardpb.Result, error) {
+	return l.call(ctx, post(l.route("complete"), members{"result": json.RawMessage(result), "results_key": resultsKey}))
+}
+
+func (l *httpLease) Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error) {
+	return l.call(ctx, post(l.route("fail"), members{"reason": reason, "retry_after_ms": retryAfter.Milliseconds()}))
+}
+
+func (l *httpLease) Release(ctx context.Context) (*boardpb.Result, error) {
+	return l.call(ctx, post(l.route("release"), nil))
+}
+
+func (l *httpLease) renew(ctx context.Context) (*boardpb.Result, error) {
+	return l.call(ctx, l.heartbeat())
+}
+
+func (l *httpLease) renewLoop(ctx context.Context) (*boardpb.Result, error) {
+	return l.call(ctx, httpRequest{method: http.MethodPut, path: "/loops/" + l.loopID(), fresh: true})
+}
+
+func (l *httpLease) closeLoop(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, callPatience)
+	defer cancel()
+	l.caller.call(ctx, httpRequest{method: http.MethodDelete, path: "/loops/" + l.loopID()})
+}
+
+func (l *httpLease) deleteKey(ctx context.Context) (*boardpb.Result, error) {
+	return l.call(ctx, httpRequest{method: http.MethodDelete, path: "/keys/" + l.Key() + "?lease=" + l.grant.Lease})
+}
+
+func (l *httpLease) overwrite(ctx context.Context, value []byte) (*boardpb.Result, error) {
+	return l.call(ctx, put(fmt.Sprintf("/keys/%s?if_version=*&lease=%s", l.Key(), l.grant.Lease), value))
+}
+
+func (l *httpLease) setPartial(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
+	return l.call(ctx, put(fmt.Sprintf("/keys/%s?if_version=*&for_claim=%s", key, l.grant.Lease), value))
+}
+
+func (l *httpLease) appendFenced(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
+	return l.call(ctx, post("/append/"+key+"?lease="+l.grant.Lease, json.RawMessage(value)))
+}
