@@ -113,7 +113,7 @@ func TestARetriedClaimSucceedsOnlyWhileItsLeaseLives(t *testing.T) {
 		first := c.call(200, "POST /claims", claimNext, "Idempotency-Key: k")
 		const short = `{"key":"claims/b","ttl_ms":1000}`
 		lost := c.call(200, "POST /claims", short, "Idempotency-Key: short")
-		c.call(200, lost.leaseRoute("heartbeat"), "", "Idempotency-Key: beat")
+		c.call(200, lost.leaseRoute("heartbeat"), "{}", "Idempotency-Key: beat")
 		time.Sleep(20 * time.Second) // the loops that hold nothing end
 
 		other := c.at(1)
@@ -141,9 +141,9 @@ func TestSeveralKeysAreClaimedAllOrNone(t *testing.T) {
 		c.call(409, "POST /claims", `{"keys":["claims/a","claims/b"]}`).want(`{"in_the_way":["claims/b"]}`)
 		first := c.call(200, "POST /claims", both, "Idempotency-Key: k")
 		again := c.call(200, "POST /claims", both, "Idempotency-Key: k")
-		c.call(200, "POST /claims/"+first.text("results.0.lease")+"/release", "")
+		c.call(200, "POST /claims/"+first.text("results.0.lease")+"/release", "{}")
 		time.Sleep(20 * time.Second)
-		c.call(200, "POST /claims/"+again.text("results.1.lease")+"/heartbeat", "")
+		c.call(200, "POST /claims/"+again.text("results.1.lease")+"/heartbeat", "{}")
 		c.call(200, "POST /claims", `{"key":"claims/b","takeover":true}`).want(`{"generation":3}`)
 	})
 }
@@ -185,7 +185,7 @@ func TestAWaitingClaimGoesOnAtAnotherNode(t *testing.T) {
 					defer second.postItemLater(postAfter)()
 					got := second.call(200, "POST /claims", claimWaiting, "Idempotency-Key: k").want(`{"generation":1}`)
 					time.Sleep(15 * time.Second)
-					second.call(200, got.leaseRoute("complete"), "")
+					second.call(200, got.leaseRoute("complete"), "{}")
 				})
 			})
 		}
@@ -218,7 +218,7 @@ func TestAClaimPassesTheLowestRateLimit(t *testing.T) {
 	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Limits.CallsPerSecond = 1 }}, func(t *testing.T, c *session) {
 		c.call(200, "POST /claims", `{"keys":["claims/a","claims/b","claims/c"],"wait_ms":1000}`)
 		c.call(429, "POST /claims", claimWaiting)
-		c.call(200, "POST /items/release", `{"pattern":"claims/*","expect":3}`, "Raftboard-As: operator")
+		c.call(200, "POST /items/release", `{"pattern":"claims/*","expect":3}`, "Raftboard-As: boss")
 	})
 }
 
@@ -261,7 +261,7 @@ func TestALoopRenewsAndReleasesItsLeases(t *testing.T) {
 
 		lane := fmt.Sprintf("lane:%024x:", 1)
 		for range 2 {
-			c.call(200, "POST /loops", "", "Idempotency-Key: "+lane+"000000000001").want(`{"replayed":null}`)
+			c.call(200, "POST /loops", "{}", "Idempotency-Key: "+lane+"000000000001").want(`{"replayed":null}`)
 			c.call(200, "POST /lanes/forget", `{"lanes":["`+lane+`"]}`)
 		}
 	})
@@ -270,7 +270,7 @@ func TestALoopRenewsAndReleasesItsLeases(t *testing.T) {
 func TestAHandleOfADeletedBoardIsRefused(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		old := c.call(200, "POST /claims", `{"key":"claims/a"}`)
-		if _, err := c.Dial("operator").DeleteBoard(t.Context(), "default"); err != nil {
+		if _, err := c.Dial("boss").DeleteBoard(t.Context(), "default"); err != nil {
 			t.Fatal(err)
 		}
 		c.call(200, "POST /claims", `{"key":"claims/a"}`)

@@ -26,7 +26,7 @@ func TestAQueueFromPostToPurge(t *testing.T) {
 
 		c.call(200, "POST /items/unpark", `{"key":"claims/a"}`)
 		c.call(409, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"code":"wrong_state"}`)
-		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "")
+		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "{}")
 		next := c.call(200, "GET /results?pattern=claims/*&limit=1", "").want(`{"results":[{"key":"claims/a","input":1}]}`).text("next")
 		c.call(200, "GET /results?pattern=claims/*&after="+next, "").want(`{"results":[{"result":1e2}],"next":null}`)
 		c.call(200, "POST /purge", `{"pattern":"claims/*","dry_run":true}`).want(`{"purged":1}`)
@@ -53,7 +53,7 @@ func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
 
 func TestBulkActionsGoBeyondOnePage(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
-		loop := c.Dial("ann").Board("default").AttachLoop(c.call(200, "POST /loops", "", "Raftboard-As: ann").text("loop"))
+		loop := c.Dial("ann").Board("default").AttachLoop(c.call(200, "POST /loops", "{}", "Raftboard-As: ann").text("loop"))
 		finishAll := func(generation uint64) {
 			for batch := range 40 {
 				var ops []*boardpb.TxnOp
