@@ -210,7 +210,8 @@ func TestADrainingNodeSendsAWaiterElsewhere(t *testing.T) {
 		draining.call(503, "POST /claims", claimWaiting).want(`{"code":"unavailable"}`)
 		stopping.Wait()
 		leader.call(200, "POST /items", itemA)
-		leader.call(200, "POST /claims", claimNext).want(`{"generation":1}`)
+		// A draining node cannot cancel the wait, so its provisional grant has to lapse.
+		leader.call(200, "POST /claims", claimWaiting).want(`{"attempts":1}`)
 	})
 }
 

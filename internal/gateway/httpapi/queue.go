@@ -39,6 +39,7 @@ type newItem struct {
 	Priority *uint32      `json:"priority" doc:"From 0, which is claimed first, to 9. The default is 5."`
 	Delay    int64        `json:"delay_ms" doc:"How long nobody can claim the item."`
 	Needs    []string     `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
+	Expected uint32       `json:"expected_dependents" doc:"How many items of later requests will need this one. keep_done spares it until they are posted."`
 	Source   string       `json:"source" doc:"Where the value comes from."`
 	Summary  string       `json:"summary" doc:"What the value says, on one line."`
 	Cites    []string     `json:"cites" doc:"References to what the value rests on."`
@@ -48,6 +49,11 @@ func postItems(q *request, in *struct {
 	newItem
 	Items        []newItem `json:"items" doc:"Several items instead of one, posted all or none."`
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
+	Backlog      *struct {
+		ID     string `json:"id" required:"true" doc:"A name for the whole list, such as its hash."`
+		Offset uint64 `json:"offset" doc:"How many items of the list come before these."`
+		Total  uint64 `json:"total" required:"true" doc:"How many items the list has."`
+	} `json:"backlog" doc:"The items are a part of a longer list. The board skips the parts that it has had."`
 }) (jsonform.Object, error) {
 	single := !reflect.ValueOf(in.newItem).IsZero()
 	if single == (len(in.Items) > 0) {
@@ -57,16 +63,19 @@ func postItems(q *request, in *struct {
 		in.Items = []newItem{in.newItem}
 	}
 	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting}
+	if b := in.Backlog; b != nil {
+		op.Backlog = &boardpb.Backlog{Id: b.ID, Offset: b.Offset, Total: b.Total}
+	}
 	for _, it := range in.Items {
 		if it.Value == nil {
 			return nil, badRequest("value", "give every item a value, which may be null", "the item %.256q has no value", it.Key)
 		}
 		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
-			Source: it.Source, Summary: it.Summary, Cites: it.Cites})
+			ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites})
 	}
 	res, err := q.board.Enqueue(q.ctx, op)
 	tally := res.GetTally()
-	if errors.Is(err, client.ErrNotActive) && single && in.Priority == nil && in.Delay == 0 && len(in.Needs) == 0 && !in.SkipExisting {
+	if errors.Is(err, client.ErrNotActive) && single && in.Priority == nil && in.Delay == 0 && len(in.Needs) == 0 && !in.SkipExisting && in.Backlog == nil {
 		// Feature level 1 posts an item by creating its key.
 		res, err = q.board.Set(q.ctx, in.Key, in.Value, client.SetOptions{Source: in.Source, Summary: in.Summary, Cites: in.Cites})
 		tally = &boardpb.Tally{Posted: 1}

@@ -10,7 +10,7 @@ import (
 
 func TestAQueueFromPostToPurge(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
-		const items = `"items":[` + itemA + `,{"key":"claims/urgent","value":null,"priority":0},
+		const items = `"items":[` + itemA + `,{"key":"claims/urgent","value":2,"priority":0},
 			{"key":"claims/later","value":3,"delay_ms":60000},{"key":"claims/last","value":4,"needs":["claims/a"]}]`
 		c.call(200, "POST /items", itemA).want(`{"key":"claims/a","posted":1}`)
 		c.call(409, "POST /items", "{"+items+"}").want(`{"outcome":"conflict","failed_op":0}`)
@@ -26,11 +26,19 @@ func TestAQueueFromPostToPurge(t *testing.T) {
 
 		c.call(200, "POST /items/unpark", `{"key":"claims/a"}`)
 		c.call(409, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"code":"wrong_state"}`)
-		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "{}")
+		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), `{"result":0}`)
 		next := c.call(200, "GET /results?pattern=claims/*&limit=1", "").want(`{"results":[{"key":"claims/a","input":1}]}`).text("next")
 		c.call(200, "GET /results?pattern=claims/*&after="+next, "").want(`{"results":[{"result":1e2}],"next":null}`)
 		c.call(200, "POST /purge", `{"pattern":"claims/*","dry_run":true}`).want(`{"purged":1}`)
 		c.call(200, "POST /purge", `{"pattern":"claims/*"}`).want(`{"purged":1,"needed":1}`)
+	})
+}
+
+func TestAListInPartsKeepsItsPrerequisites(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /items", `{"key":"claims/a","value":1,"expected_dependents":1,"skip_existing":true,"backlog":{"id":"x","total":2}}`)
+		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), "{}")
+		c.call(200, "POST /purge", `{"pattern":"claims/*"}`).want(`{"purged":0,"needed":1}`)
 	})
 }
 

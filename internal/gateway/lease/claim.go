@@ -17,7 +17,7 @@ const (
 	// askEvery is how often a waiting claim is repeated, which keeps its loop alive.
 	askEvery = privateTTL / 2
 	// A claim that nobody awaits is cleaned up for cleanUpFor, but delays its answer only by cleanUpWait.
-	cleanUpFor, cleanUpWait = time.Minute, 2 * time.Second
+	cleanUpFor, cleanUpWait = time.Minute, time.Second / 2
 )
 
 // Request asks for exactly one of Key, Keys and Next.
