@@ -7,6 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/caller"
 	"raftboard/internal/gateway/httpapi"
+	"raftboard/internal/gateway/mcp"
 	"raftboard/internal/gateway/problem"
 	"raftboard/internal/inprocess"
 )
@@ -23,7 +24,7 @@ func New(node inprocess.Node) inprocess.Gateway {
 		api:     httpapi.New(node.Version()),
 		node:    node,
 		clients: newClientPool(),
-		mcp:     http.NotFoundHandler(),
+		mcp:     mcp.Handler(node.Version()),
 	}
 }
 

@@ -1,0 +1,75 @@
+package mcp
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/gateway/toolset"
+)
+
+const (
+	// waitAfterEOF lets a piped claim take what is ready, and still ends before a host kills the process.
+	waitAfterEOF = time.Second
+	// giveBackWithin is longer than an election.
+	giveBackWithin = 8 * time.Second
+)
+
+// Bridge serves one agent over a pair of streams.
+type Bridge struct {
+	Client   client.Config
+	Board    string
+	Agent    string // shares its loop with HTTP callers of that name; "": a loop of its own
+	Toolsets string
+	Version  string
+}
+
+// Serve answers requests until in or ctx ends, and then gives the agent's leases back. It outlives
+// every failure of the cluster, because hosts do not restart it.
+func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+	catalog := toolset.NewCatalog()
+	set, err := catalog.Select(b.Toolsets)
+	if err != nil {
+		return err
+	}
+	endCalls, stopCalls := context.WithCancel(ctx)
+	defer stopCalls()
+	endWaits, stopWaits := context.WithCancel(endCalls)
+	defer stopWaits()
+	s := &session{endCalls: endCalls, endWaits: endWaits}
+	s.keeper = newKeeper(&s.agent, b.Agent != "")
+
+	b.Client.OnEnded = s.keeper.ended
+	b.Client.NoLeader = cmp.Or(b.Client.Timeout, client.DefaultConfig().Timeout) // a refusal costs a model more than a slow election
+	c, err := client.Dial(b.Client)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Principal: b.Client.As, Caller: lease.Caller{
+		Client: c, Board: cmp.Or(b.Board, "default"), Agent: cmp.Or(b.Agent, "mcp-"+strings.ToLower(rand.Text())), TTL: loopTTL}}
+
+	var renewing sync.WaitGroup
+	renewing.Go(func() { s.keeper.run(endCalls) })
+	err = newServer(b.Version, catalog, set).Run(s.in(ctx), newStdio(in, out, func() { time.AfterFunc(waitAfterEOF, stopWaits) }))
+	if ctx.Err() != nil {
+		err = nil // a signal is how many hosts end their servers
+	}
+	stopCalls()
+	renewing.Wait()
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackWithin)
+	defer cancel()
+	if failed := s.keeper.giveBack(ctx); failed != nil {
+		err = errors.Join(err, fmt.Errorf("any leases that the agent still holds will run out by themselves: %w", failed))
+	}
+	return err
+}

@@ -1,0 +1,94 @@
+package mcp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/caller"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/gateway/problem"
+	"raftboard/internal/gateway/toolset"
+)
+
+type handler struct {
+	version string
+	catalog func() *toolset.Catalog
+	loops   lease.Loops
+
+	mu      sync.Mutex
+	servers map[toolset.Set]http.Handler
+}
+
+// Handler serves Streamable HTTP without sessions. It expects the gateway to have checked Host and
+// Origin, bounded the body, and put the caller into the request's context.
+func Handler(version string) http.Handler {
+	return &handler{version: version, catalog: sync.OnceValue(toolset.NewCatalog), servers: map[toolset.Set]http.Handler{}}
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s, set, err := h.parse(r)
+	if refused, is := errors.AsType[*client.Error](err); is {
+		problem.Write(w, refused.Result)
+		return
+	}
+	ctx := r.Context()
+	if r.Header.Get("Mcp-Method") != "subscriptions/listen" {
+		// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
+		ctx = context.WithoutCancel(ctx)
+	}
+	h.server(set).ServeHTTP(w, r.WithContext(s.in(ctx)))
+}
+
+// boardName is a constant: what may stand in the instructions. The board checks the name more closely.
+var boardName = regexp.MustCompile(`^[\w.-]{0,64}$`)
+
+func (h *handler) parse(r *http.Request) (*session, toolset.Set, error) {
+	refuse := func(field, message, hint string) (*session, toolset.Set, error) {
+		return nil, toolset.Set{}, &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: message, Hint: hint}}
+	}
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	board, toolsets, key := strings.Join(query["board"], ","), strings.Join(query["toolsets"], ","), r.Header.Get("Idempotency-Key")
+	query.Del("board")
+	query.Del("toolsets")
+	who := caller.From(r.Context())
+	switch {
+	case err != nil || len(query) > 0:
+		return refuse("query", "the URL takes only the parameters board and toolsets", "write it as /mcp?board=NAME&toolsets=phases,transcript")
+	case strings.Contains(board+toolsets, "${"):
+		return refuse("query", "the URL holds a literal ${…}, so its variable was not set", "export the variable, then start the client again")
+	case !boardName.MatchString(board):
+		return refuse("board", "this is not the name of one board", "GET /v1/boards lists them")
+	case !utf8.ValidString(key) || !utf8.ValidString(who.Agent):
+		return refuse("header", "Idempotency-Key or Raftboard-Agent is not UTF-8", "use letters, digits and dashes")
+	}
+	set, err := h.catalog().Select(toolsets)
+	return &session{endCalls: r.Context(), agent: toolset.Agent{
+		Caller: lease.Caller{Client: who.Client, Board: cmp.Or(board, "default"), Agent: who.Agent, Key: key, Renew: true},
+		Loops:  &h.loops, Principal: cmp.Or(who.Actor.GetActingFor(), who.Actor.GetPrincipal()),
+	}}, set, err
+}
+
+// server builds the server of each choice of toolsets once.
+func (h *handler) server(set toolset.Set) http.Handler {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.servers[set] == nil {
+		server := newServer(h.version, h.catalog(), set)
+		// Answers are event streams, because only those get keepalives while a call waits.
+		h.servers[set] = sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return server }, &sdk.StreamableHTTPOptions{
+			Stateless: true, StreamKeepAlive: 30 * time.Second, DisableLocalhostProtection: true, MaxRequestBodyBytes: -1})
+	}
+	return h.servers[set]
+}

@@ -1,0 +1,217 @@
+package mcp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/gateway/toolset"
+)
+
+const (
+	// loopTTL is how long a bridge that was killed still counts as being at work.
+	loopTTL = time.Minute
+	// shortestPause is between two keepalives, and shortestTry is the least time that one gets.
+	shortestPause = 100 * time.Millisecond
+	shortestTry   = 2 * time.Second
+	// maxLossesNamed bounds the warning in one answer.
+	maxLossesNamed = 20
+)
+
+// keeper renews the loop of a bridge's agent, notices what the agent has lost, and gives the rest back.
+type keeper struct {
+	agent  *toolset.Agent
+	shared bool // other processes may use the loop too
+	wake   chan struct{}
+
+	mu     sync.Mutex
+	loops  map[string]bool // one, and for a moment the one that ended before it
+	held   map[string]grant
+	losses map[string]string // by key: why, until the model has been told
+	due    time.Time         // of the next keepalive
+}
+
+type grant struct {
+	lease.Handle
+	duration time.Duration
+}
+
+func newKeeper(agent *toolset.Agent, shared bool) *keeper {
+	return &keeper{agent: agent, shared: shared, wake: make(chan struct{}, 1),
+		loops: map[string]bool{}, held: map[string]grant{}, losses: map[string]string{}}
+}
+
+func (k *keeper) Using(loop string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.loops[loop] && len(k.loops) > 0 {
+		k.renewWithin(0) // find out which of them has ended
+	}
+	k.loops[loop] = true
+}
+
+func (k *keeper) Granted(h lease.Handle, duration time.Duration) {
+	k.Using(h.Loop)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.held[h.Key] = grant{h, duration}
+	delete(k.losses, h.Key)
+	k.renewWithin(duration / 3)
+}
+
+func (k *keeper) Finished(key string, generation uint64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if generation == 0 || k.held[key].Generation == generation {
+		delete(k.held, key)
+	}
+}
+
+// renewWithin brings the next keepalive forward. The caller holds the lock.
+func (k *keeper) renewWithin(d time.Duration) {
+	if due := time.Now().Add(max(d, shortestPause)); due.Before(k.due) {
+		k.due = due
+		select {
+		case k.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// ended hears from the client of a lease that ended without the agent's doing.
+func (k *keeper) ended(e client.Ended) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if g, held := k.held[e.Key]; held && g.Generation == e.Generation {
+		delete(k.held, e.Key)
+		k.losses[e.Key] = strings.ToLower(strings.TrimPrefix(e.Cause.String(), "ENDED_BY_"))
+	}
+}
+
+// takeLosses returns a warning to append to an answer, or "". It names each loss once.
+func (k *keeper) takeLosses() string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	var named []string
+	for _, key := range slices.Sorted(maps.Keys(k.losses)) {
+		if len(named) == maxLossesNamed {
+			named = append(named, fmt.Sprintf("and %d more", len(k.losses)-maxLossesNamed))
+			break
+		}
+		named = append(named, key+" ("+k.losses[key]+")")
+	}
+	if clear(k.losses); len(named) == 0 {
+		return ""
+	}
+	return "\nWarning: you no longer hold " + strings.Join(named, ", ") + ". Stop that work. To see what is still yours, call bb_claims"
+}
+
+// run sends keepalives until ctx ends, three in the time of the shortest lease.
+func (k *keeper) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		k.mu.Lock()
+		pause := time.Until(k.due)
+		k.mu.Unlock()
+		select {
+		case <-time.After(pause):
+			k.renew(ctx)
+		case <-k.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (k *keeper) renew(ctx context.Context) {
+	k.mu.Lock()
+	interval := loopTTL / 3
+	for _, g := range k.held {
+		interval = min(interval, g.duration/3)
+	}
+	k.due = time.Now().Add(max(interval, shortestPause))
+	loops := slices.Collect(maps.Keys(k.loops))
+	k.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(ctx, max(interval, shortestTry))
+	defer cancel()
+	for _, id := range loops {
+		res, err := k.attach(id).Keepalive(ctx)
+		k.mu.Lock()
+		switch {
+		case gone(err), len(res.GetLoops()) > 0 && res.Loops[0].Code != boardpb.Code_CODE_UNSPECIFIED:
+			k.dropLoop(id)
+		case err != nil:
+			k.renewWithin(min(interval/2, time.Second))
+		}
+		k.mu.Unlock()
+	}
+}
+
+// dropLoop counts all that an ended loop held as lost. The caller holds the lock.
+func (k *keeper) dropLoop(id string) {
+	delete(k.loops, id)
+	for key, g := range k.held {
+		if g.Loop == id {
+			delete(k.held, key)
+			k.losses[key] = "your session on the board ended"
+		}
+	}
+}
+
+func (k *keeper) attach(loop string) *client.Loop {
+	return k.agent.Client.BoardOf(k.agent.Board, "").AttachLoop(loop)
+}
+
+// gone reports that a loop, or its board, will take no more commands.
+func gone(err error) bool {
+	return errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrLoopEnded) || errors.Is(err, client.ErrStopping)
+}
+
+// giveBack releases the agent's leases without using up an attempt, and closes a loop that is not shared.
+func (k *keeper) giveBack(ctx context.Context) (failed error) {
+	k.mu.Lock()
+	loops, held := maps.Clone(k.loops), maps.Clone(k.held)
+	k.mu.Unlock()
+	for id := range loops {
+		if err := k.emptyLoop(ctx, k.attach(id), held); !gone(err) {
+			failed = errors.Join(failed, err)
+		}
+	}
+	return failed
+}
+
+func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[string]grant) error {
+	// The board also knows of grants whose answers never arrived.
+	status, _, err := loop.Board().LoopStatus(ctx, loop.ID(), client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	var releases errgroup.Group
+	releases.SetLimit(64)
+	for _, l := range status.Leases {
+		if k.shared && held[l.Key].Generation != l.Generation {
+			continue
+		}
+		releases.Go(func() (err error) {
+			if phase, isLock := strings.CutPrefix(l.Key, "phase:"); isLock {
+				_, err = loop.UnlockPhase(ctx, phase, l.Generation)
+			} else {
+				_, err = k.agent.Loops.Release(ctx, k.agent.Caller, lease.HandleOf(loop.Board(), l), true)
+			}
+			return err
+		})
+	}
+	if err = releases.Wait(); k.shared {
+		return err
+	}
+	return loop.Close(ctx) // this also frees what could not be released
+}

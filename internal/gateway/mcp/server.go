@@ -1,0 +1,116 @@
+package mcp
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/modeltext"
+)
+
+// describeWithin keeps a dead cluster from using up the ten seconds in which a host wants the tools listed.
+const describeWithin = 2 * time.Second
+
+// A session is the caller behind a request. The context carries it, so that all callers share one server.
+type session struct {
+	agent    toolset.Agent
+	endCalls context.Context
+	endWaits context.Context // nil: waits end with the other calls
+	keeper   *keeper         // nil at a node
+}
+
+type sessionKey struct{}
+
+func (s *session) in(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sessionKey{}, s)
+}
+
+func sessionOf(ctx context.Context) *session { return ctx.Value(sessionKey{}).(*session) }
+
+// call runs a tool, and words every failure for the model.
+func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
+	end := s.endCalls
+	if s.endWaits != nil && toolset.Waits(name, input) {
+		end = s.endWaits
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(end, cancel)()
+	seen, err := catalog.Call(ctx, &s.agent, name, input)
+	if err != nil {
+		return toolset.Explain(name, err)
+	}
+	return seen
+}
+
+// settings returns nil if the board cannot be read. The agent then gets every tool and general
+// instructions, and its first call says what is wrong.
+func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
+	ctx, cancel := context.WithTimeout(ctx, describeWithin)
+	defer cancel()
+	answer, _, _ := s.agent.Client.BoardOf(s.agent.Board, "").Describe(ctx, client.ReadOptions{})
+	return answer.GetHead().GetSettings()
+}
+
+func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.Server {
+	server := sdk.NewServer(&sdk.Implementation{Name: "raftboard", Version: version}, &sdk.ServerOptions{
+		// Empty capabilities promise no logging and no notifications.
+		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}, Resources: &sdk.ResourceCapabilities{}},
+		// A shared cache would show one caller's board to another.
+		SetCacheable: func(_ context.Context, _ sdk.Request, c *sdk.Cacheable) { *c = sdk.Cacheable{CacheScope: "private"} },
+	})
+	for _, t := range set.Tools() {
+		server.AddTool(describeTool(t), func(ctx context.Context, req *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
+			s := sessionOf(ctx)
+			seen := s.call(ctx, catalog, t.Name, req.Params.Arguments)
+			if s.keeper != nil && ctx.Err() == nil { // nobody reads the answer to a cancelled call
+				seen.Text += s.keeper.takeLosses()
+			}
+			// Some hosts show structured content in place of the text, which would drop the fence.
+			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil
+		})
+	}
+	addResources(server, catalog)
+	server.AddReceivingMiddleware(fitToBoard(set))
+	return server
+}
+
+func describeTool(t toolset.Tool) *sdk.Tool {
+	reads := t.Effect == toolset.Reads
+	tool := &sdk.Tool{Name: t.Name, Description: t.Description, InputSchema: t.InputSchema, Annotations: &sdk.ToolAnnotations{
+		ReadOnlyHint: reads, IdempotentHint: reads, DestructiveHint: new(t.Effect == toolset.Replaces), OpenWorldHint: new(false)}}
+	switch t.Name {
+	case "bb_view", "bb_claim", "bb_finish": // Claude Code loads the others when the model searches for them
+		tool.Meta = sdk.Meta{"anthropic/alwaysLoad": true}
+	}
+	return tool
+}
+
+// fitToBoard adds the instructions for the caller's board, and leaves out the tools that it has turned off.
+func fitToBoard(set toolset.Set) sdk.Middleware {
+	return func(next sdk.MethodHandler) sdk.MethodHandler {
+		return func(ctx context.Context, method string, req sdk.Request) (sdk.Result, error) {
+			result, err := next(ctx, method, req)
+			if err != nil {
+				return nil, err
+			}
+			switch s := sessionOf(ctx); result := result.(type) {
+			case *sdk.InitializeResult:
+				result.Instructions = modeltext.Prompt(modeltext.MCP, s.agent.Board, s.settings(ctx))
+			case *sdk.DiscoverResult:
+				result.Instructions = modeltext.Prompt(modeltext.MCP, s.agent.Board, s.settings(ctx))
+			case *sdk.ListToolsResult:
+				offered := set.OfferedBy(s.settings(ctx))
+				result.Tools = slices.DeleteFunc(result.Tools, func(listed *sdk.Tool) bool {
+					return !slices.ContainsFunc(offered, func(t toolset.Tool) bool { return t.Name == listed.Name })
+				})
+			}
+			return result, nil
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+)
+
+// Agent is who calls a tool. If it names neither a loop nor an agent, each claim gets a loop of its
+// own, and calls that depend on earlier views of a file are refused.
+type Agent struct {
+	lease.Caller
+	Loops     *lease.Loops
+	Principal string // "": the cluster is asked when a tool needs it
+	Keeper    Keeper // nil: the model extends its leases itself
+}
+
+// Keeper renews an agent's loop, and with it the leases and locks of that loop.
+type Keeper interface {
+	// Using tells which loop a call runs in.
+	Using(loop string)
+	// Granted tells of a lease, or of a lock under the key "phase:ID".
+	Granted(h lease.Handle, duration time.Duration)
+	// Finished tells that the agent has ended a lease or a lock. Generation 0 stands for any.
+	Finished(key string, generation uint64)
+}
+
+// board returns a fresh handle, so that a board which was made anew does not refuse the call.
+func (a *Agent) board() *client.Board { return a.Client.BoardOf(a.Board, "") }
+
+func (a *Agent) hasLoop() bool { return a.Loop != "" || a.Agent != "" }
+
+func (a *Agent) principal(ctx context.Context) (string, error) {
+	if a.Principal != "" {
+		return a.Principal, nil
+	}
+	actor, err := a.Client.Cluster().WhoAmI(ctx)
+	return cmp.Or(actor.GetActingFor(), actor.GetPrincipal()), err
+}
+
+func (a *Agent) settings(ctx context.Context) (*boardpb.BoardSettings, error) {
+	answer, _, err := a.board().Describe(ctx, client.ReadOptions{})
+	return answer.GetHead().GetSettings(), err
+}
+
+// inLoop calls use with the agent's loop.
+func (a *Agent) inLoop(ctx context.Context, use func(*client.Loop) error) error {
+	return a.Loops.With(ctx, a.Caller, func(loop *client.Loop) error {
+		if a.Keeper != nil {
+			a.Keeper.Using(loop.ID())
+		}
+		return use(loop)
+	})
+}
+
+// writer is a board or a loop.
+type writer interface {
+	Do(context.Context, *boardpb.Command) (*boardpb.Result, error)
+	UseTool(context.Context, string, []byte) (*client.Observation, error)
+}
+
+// write runs one command under the caller's idempotency key, in the agent's loop if it can have one.
+// Observers and closed boards have no loops, and yet their files can be viewed.
+func (a *Agent) write(ctx context.Context, send func(context.Context, writer) error) error {
+	keyed := client.WithIdempotencyKey(ctx, a.Key)
+	if a.hasLoop() {
+		opened := false
+		err := a.inLoop(ctx, func(loop *client.Loop) error {
+			opened = true
+			return send(keyed, loop)
+		})
+		if !errors.Is(err, client.ErrStopping) && (opened || !errors.Is(err, client.ErrForbidden)) {
+			return err
+		}
+	}
+	return send(keyed, a.board())
+}
+
+// do is write for a command. An outcome other than ok is an error too.
+func (a *Agent) do(ctx context.Context, cmd *boardpb.Command) (res *boardpb.Result, err error) {
+	err = a.write(ctx, func(ctx context.Context, w writer) (err error) {
+		res, err = w.Do(ctx, &boardpb.Command{Op: cmd.Op})
+		return err
+	})
+	return accepted(res, err)
+}
+
+// granted hands a lease to the keeper, and tells the model who keeps it alive.
+func (a *Agent) granted(h lease.Handle, r *boardpb.Result) string {
+	if a.Keeper == nil {
+		return "ends in " + span(r.ExpiresInMs) + " unless you extend it"
+	}
+	a.Keeper.Granted(h, time.Duration(r.DurationMs)*time.Millisecond)
+	return "renewed for you while this session lasts"
+}
+
+func (a *Agent) finished(key string, generation uint64) {
+	if a.Keeper != nil {
+		a.Keeper.Finished(key, generation)
+	}
+}

@@ -1,0 +1,97 @@
+package toolset
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/modeltext"
+)
+
+// MaxWait caps every wait, because several hosts cut a call after a minute.
+const MaxWait = 45 * time.Second
+
+// Call runs a tool of any set. As with client.Board.UseTool, a refusal that the model can act on is
+// an Observation, and the error is for the host.
+func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte) (*client.Observation, error) {
+	// Only the one write of a call may carry the caller's key.
+	ctx = modeltext.WithFace(client.WithIdempotencyKey(ctx, ""), modeltext.Tools)
+	if len(input) == 0 || string(input) == "null" {
+		input = []byte("{}")
+	}
+	if name == modeltext.MemoryTool {
+		return useClientTool(ctx, a, name, input)
+	}
+	i := slices.IndexFunc(c.tools, func(t Tool) bool { return t.Name == name })
+	if i < 0 {
+		var known []string
+		for _, t := range c.tools {
+			known = append(known, t.Name)
+		}
+		return &client.Observation{Outcome: "bad_request",
+			Text: fmt.Sprintf("bad_request: no tool is called %.64q. Call one of %s", name, strings.Join(known, ", "))}, nil
+	}
+	seen, err := c.tools[i].run(ctx, a, input)
+	if refused, is := errors.AsType[*client.Error](err); is && !forHost(refused.Result) {
+		return a.board().ToolRefusal(ctx, name, refused.Result), nil
+	}
+	return seen, err
+}
+
+// forHost reports a refusal that is about the cluster, the credential or the request's identity.
+func forHost(r *boardpb.Result) bool {
+	switch r.Code {
+	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_INTERNAL, boardpb.Code_CODE_UNAUTHENTICATED,
+		boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_REQUEST_ID_REUSED:
+		return true
+	}
+	return r.Field == "loop" || r.Loop != "" && r.Code != boardpb.Code_CODE_UNSPECIFIED && r.Key == ""
+}
+
+// Explain words an error of Call for the model, on a face where no host would handle it.
+func Explain(name string, err error) *client.Observation {
+	r := &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN, Message: "the call was interrupted"}
+	if refused, is := errors.AsType[*client.Error](err); is {
+		r = refused.Result
+	}
+	text := modeltext.Refusal(modeltext.Call{Tool: name, Face: modeltext.Tools}, r)
+	if r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "loop" {
+		text = "bad_request: this call needs to know which agent makes it. Ask your user to add the header Raftboard-Agent, " +
+			"with a name that only you use, to this server's configuration. Once that is done, call " + name + " again"
+	}
+	return &client.Observation{Outcome: modeltext.Outcome(r), Text: text}
+}
+
+// Failed reports whether a call was refused. A claim that got nothing has failed, so that nobody
+// takes it for a grant. A wait that saw no news has not.
+func Failed(name string, seen *client.Observation) bool {
+	return seen.Outcome != "ok" && (seen.Outcome != "timeout" || name == "bb_claim")
+}
+
+// Waits reports whether a call asks to wait for others.
+func Waits(name string, input []byte) bool {
+	var in struct{ Wait float64 }
+	return name == "mem_wait" || json.Unmarshal(input, &in) == nil && in.Wait > 0
+}
+
+func ok(format string, args ...any) (*client.Observation, error) {
+	return &client.Observation{Outcome: "ok", Text: fmt.Sprintf(format, args...)}, nil
+}
+
+func badInput(format string, args ...any) error {
+	return &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Message: fmt.Sprintf(format, args...)}}
+}
+
+// accepted turns every outcome but ok into an error, which Call words for the model.
+func accepted(r *boardpb.Result, err error) (*boardpb.Result, error) {
+	if err == nil && r.Outcome != boardpb.Outcome_OUTCOME_OK {
+		err = &client.Error{Result: r}
+	}
+	return r, err
+}

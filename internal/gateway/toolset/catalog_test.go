@@ -1,0 +1,62 @@
+package toolset_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"raftboard/internal/gateway/toolset"
+)
+
+func toolsOf(t *testing.T, names string) []toolset.Tool {
+	t.Helper()
+	return must(toolset.NewCatalog().Select(names)).Tools()
+}
+
+func TestTheDefaultToolsFitTheirBudget(t *testing.T) {
+	tools := toolsOf(t, "")
+	tokens := len(must(json.Marshal(tools)))/4 + 1 // counted as a view counts them
+	t.Logf("%d tools take %d tokens", len(tools), tokens)
+	if len(tools) != 16 || tokens > 3000 {
+		t.Error("want 16 tools within 3,000 tokens")
+	}
+}
+
+func TestToolsetsAddToTheDefaultTools(t *testing.T) {
+	for names, want := range map[string]int{"phases": 21, "transcript": 19, "transcript, phases": 24, "all": 24} {
+		if got := len(toolsOf(t, names)); got != want {
+			t.Errorf("%s: %d tools, want %d", names, got, want)
+		}
+	}
+	if _, err := toolset.NewCatalog().Select("phase"); err == nil {
+		t.Error("an unknown toolset was accepted")
+	}
+}
+
+func TestSchemasSuitEveryHost(t *testing.T) {
+	name, rejected := regexp.MustCompile(`^[a-z_]{1,30}$`), regexp.MustCompile(`"(anyOf|oneOf|allOf|\$ref|null)"|as long as the board allows`)
+	for _, tool := range toolsOf(t, "all") {
+		var schema struct {
+			Type       string
+			Properties map[string]struct {
+				Type  string
+				Items any
+			}
+		}
+		compiler := jsonschema.NewCompiler()
+		check(compiler.AddResource("tool.json", must(jsonschema.UnmarshalJSON(bytes.NewReader(tool.InputSchema)))))
+		must(compiler.Compile("tool.json"))
+		check(json.Unmarshal(tool.InputSchema, &schema))
+		if !name.MatchString(tool.Name) || len(tool.Description) > 2048 || schema.Type != "object" || rejected.Match(tool.InputSchema) {
+			t.Errorf("%s: %s", tool.Name, tool.InputSchema)
+		}
+		for property, p := range schema.Properties {
+			if p.Type == "" || p.Type == "array" && p.Items == nil {
+				t.Errorf("%s: %s lacks a type or items", tool.Name, property)
+			}
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/modeltext"
+)
+
+// unattendedTTL is the default duration of a lease that nobody renews for the model. A namespace's
+// default can shrink to seconds, which is less than one turn of a model.
+const unattendedTTL seconds = 600
+
+func claimTool() Tool {
+	return define("bb_claim", Adds, "Claim a work item before you work on it. Give one of next, key and keys. You get its input and a lease for bb_finish. "+
+		"To post an item, create its key with bb_write.",
+		0, []param{
+			{"next", aString, "the next ready item of a pattern, such as claims/*"},
+			{"key", aString, ""},
+			{"keys", aList, "all or none"},
+			{"wait", aWait, ""},
+			{"ttl", aTTL, ""},
+		}, claim)
+}
+
+type claimInput struct {
+	Next, Key string
+	Keys      []string
+	Wait, TTL seconds
+}
+
+func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, error) {
+	if a.Keeper == nil {
+		in.TTL = cmp.Or(in.TTL, unattendedTTL)
+	} else if err := a.inLoop(ctx, func(*client.Loop) error { return nil }); err != nil { // the keeper must know the loop even if nothing is granted
+		return nil, err
+	}
+	grants, res, err := a.Loops.Claim(ctx, a.Caller, lease.Request{Next: in.Next, Key: in.Key, Keys: in.Keys,
+		TTLMs: in.TTL.orDefault(), WaitMs: in.Wait.wait().Milliseconds()})
+	if _, err := accepted(res, err); err != nil {
+		return nil, err
+	}
+	var out lines
+	for _, g := range grants {
+		out.add("claimed %s (generation %d, attempt %d, %s)\nlease: %s", g.Handle.Key, g.Handle.Generation, g.Attempt, a.granted(g.Handle, g.Result), g.Handle)
+		if details := describeGrant(g, pageBytes/len(grants)); len(details) > 0 {
+			out.add("%s", modeltext.Fence(details.String()))
+		}
+	}
+	return ok("%s\nTo save partial work, and when you are done, call bb_finish with the lease.", out)
+}
+
+// describeGrant lists what others left with an item. It shows at most room bytes of the input.
+func describeGrant(g lease.Grant, room int) (out lines) {
+	r := g.Result
+	switch input := textOf(g.Input); {
+	case g.InputGone:
+		out.add("input: the board no longer has it")
+	case g.Input != nil:
+		end := runeStart(input, room)
+		out.add("input:\n%s", indent(input[:end]))
+		if end < len(input) {
+			out.add("(the first %d of %d bytes; bb_read %s@%d has all)", end, len(input), g.Handle.Key, cmp.Or(r.PostedVersion, r.Version))
+		}
+	}
+	if r.PostedVersion != 0 {
+		out.add("written to the item since it was posted: %s@%d", g.Handle.Key, r.Version)
+	}
+	if r.ValueGone {
+		out.add("(prerequisites may be left out; bb_claim with this key alone lists them)")
+	}
+	for _, need := range r.Needs {
+		out.add("needed %s, result: %s", need.Key, cmp.Or(need.ResultRef, "none"))
+	}
+	for _, p := range r.Previous {
+		line := fmt.Sprintf("earlier attempt by %s: %s", p.Owner, word(p.EndedBy, "ENDED_BY_"))
+		if len(p.PartialRefs) > 0 {
+			line += "; partial work for bb_read: " + strings.Join(p.PartialRefs, ", ")
+		}
+		if p.PartialOmitted > 0 {
+			line += fmt.Sprintf(" and %d older keys", p.PartialOmitted)
+		}
+		if out.add("%s", line); p.Reason != "" {
+			out.add("%s", indent(p.Reason))
+		}
+	}
+	return out
+}

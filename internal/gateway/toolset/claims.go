@@ -1,0 +1,130 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+func claimsTool() Tool {
+	return define("bb_claims", Reads, "Count the work items, and list those of one status (default: held and ready). It shows your own leases again.",
+		0, []param{
+			{"pattern", aString, ""},
+			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done"), ""},
+			{"after", aString, ""},
+		}, listClaims)
+}
+
+type claimsInput struct{ Pattern, Status, After string }
+
+func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
+	b := a.board()
+	queue, _, err := b.Queue(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{})
+	if in.Pattern == "" && client.CodeOf(err) == boardpb.Code_CODE_FORBIDDEN {
+		return nil, badInput("you cannot read all of this board, so pattern must name the items that you work on")
+	}
+	if err != nil {
+		return nil, err
+	}
+	n := queue.GetCounts()
+	var out, items, after lines
+	out.add("%d ready, %d held, %d blocked, %d delayed, %d parked, %d done", n.GetReady(), n.GetHeld(), n.GetBlocked(), n.GetDelayed(), n.GetParked(), n.GetDone())
+	for _, in.Status = range strings.Fields(cmp.Or(in.Status, "held ready")) {
+		rows, more, err := itemsOf(ctx, b, in, "")
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			items.add("%s", describeItem(row))
+		}
+		if more {
+			after.add("For more, call bb_claims with status %s and after %s", in.Status, rows[len(rows)-1].Lease.Key)
+		}
+		if in.Status == "held" && len(rows) > 0 {
+			own, err := a.ownLeases(ctx, b, in)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, own...)
+		}
+	}
+	if len(items) > 0 {
+		out.add("%s", modeltext.Fence(items.String()))
+	}
+	return ok("%s", append(out, after...))
+}
+
+// itemsOf reads one page of the items of a status. The board filters by state, and one state has three statuses.
+func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string) (rows []*wirepb.LeaseRow, more bool, err error) {
+	state := cmp.Or(boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(in.Status)]), boardpb.LeaseState_LEASE_STATE_FREE)
+	for after, limit := in.After, uint32(pageRows+1); ; limit = 1000 {
+		page, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: holder, States: []boardpb.LeaseState{state},
+			After: after, Limit: limit}, client.ReadOptions{})
+		for _, row := range page.GetLeases() {
+			if word(row.Status, "ITEM_STATUS_") != in.Status {
+				continue
+			}
+			if len(rows) == pageRows {
+				return rows, true, nil
+			}
+			rows = append(rows, row)
+		}
+		if after = page.GetNext(); after == "" {
+			return rows, false, err
+		}
+	}
+}
+
+// ownLeases lists the agent's handles, however many items others hold. It leaves out those of other
+// sessions under the same principal, which the model would take for its own work.
+func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput) (out lines, err error) {
+	me, err := a.principal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows, _, err := itemsOf(ctx, b, in, me)
+	loop := a.Loop
+	if len(rows) > 0 && err == nil && loop == "" && a.Agent != "" {
+		// A remembered loop may have ended, and only a write would show that.
+		err = a.inLoop(ctx, func(l *client.Loop) error {
+			loop = l.ID()
+			_, err := l.Keepalive(ctx)
+			return err
+		})
+	}
+	for _, row := range rows {
+		if l := row.Lease; loop == "" || l.Loop == loop {
+			out.add("you hold %s (generation %d), lease: %s", l.Key, l.Generation, lease.HandleOf(b, l))
+		}
+	}
+	return out, err
+}
+
+func describeItem(row *wirepb.LeaseRow) string {
+	l := row.Lease
+	line := "- " + l.Key + " " + word(row.Status, "ITEM_STATUS_")
+	switch row.Status {
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
+		line += fmt.Sprintf(" by %s, %s left", l.Owner, span(row.ExpiresInMs))
+		if len(l.PartialRefs) > 0 {
+			line += ", partial work: " + l.PartialRefs[0]
+		}
+	case boardpb.ItemStatus_ITEM_STATUS_DONE:
+		line += fmt.Sprintf(" by %s, result: %s", l.Owner, cmp.Or(l.ResultRef, "none"))
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		line += " for " + span(row.FreeInMs)
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		line += " by " + strings.Join(row.BlockedBy, ", ")
+	}
+	if l.Reason != "" {
+		line += "\n" + indent(l.Reason)
+	}
+	return line
+}

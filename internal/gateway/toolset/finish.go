@@ -1,0 +1,128 @@
+package toolset
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+)
+
+func finishTool() Tool {
+	return define("bb_finish", Replaces, "End your claim: complete it with the result, fail it with the reason, or release it untried. "+
+		"Or keep it: save partial work for whoever comes next, or extend the lease.",
+		2, []param{
+			{"lease", aString, "from bb_claim or bb_claims"},
+			{"action", oneOf("complete", "fail", "release", "save", "extend"), ""},
+			{"content", aString, "the result, reason or partial work"},
+			{"results_key", aString, "optional: a key of your own for it"},
+			{"cites", aList, ""},
+			{"retry_after", `{"type":"number","minimum":0,"maximum":86400}`, "seconds, with fail"},
+			{"ttl", aTTL, ""},
+		}, finish)
+}
+
+type finishInput struct {
+	Lease, Action, Content string
+	ResultsKey             string `json:"results_key"`
+	Cites                  []string
+	RetryAfter             seconds `json:"retry_after"`
+	TTL                    seconds
+}
+
+// check refuses text that the action would drop.
+func (in finishInput) check() error {
+	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
+	switch {
+	case about && !stores:
+		return badInput("results_key and cites go only with the actions complete and save")
+	case in.Content == "" && (about || in.Action == "save" || in.Action == "fail"):
+		return badInput("content is missing")
+	case in.Content != "" && !stores && in.Action != "fail":
+		return badInput("the action %s takes no content; the action save stores it", in.Action)
+	}
+	return nil
+}
+
+func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation, error) {
+	h, err := lease.Parse(in.Lease)
+	if err != nil {
+		return &client.Observation{Outcome: "bad_request", Text: "bad_request: this is not a lease, or it was not copied exactly. To see yours, call bb_claims"}, nil
+	}
+	if err := in.check(); err != nil {
+		return nil, err
+	}
+	var res *boardpb.Result
+	var text string
+	switch in.Action {
+	case "save":
+		return save(ctx, a, h, in)
+	case "extend":
+		if res, err = accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault())); err != nil {
+			return nil, err
+		}
+		return ok("extended %s: the lease has %s left.", h.Key, span(res.ExpiresInMs))
+	case "complete":
+		op := &boardpb.Complete{ResultsKey: in.ResultsKey, Cites: in.Cites}
+		if in.Content != "" {
+			op.Result = jsonString(in.Content)
+		}
+		res, err = a.Loops.Complete(ctx, a.Caller, h, op)
+		if text = "completed " + h.Key; res.GetResultRef() != "" {
+			text += "; the result is " + res.ResultRef
+		}
+	case "fail":
+		res, err = a.Loops.Fail(ctx, a.Caller, h, &boardpb.Fail{Reason: in.Content, RetryAfterMs: in.RetryAfter.millis()})
+		text = "gave " + h.Key + " back as failed"
+	case "release":
+		res, err = a.Loops.Release(ctx, a.Caller, h, true)
+		text = "released " + h.Key
+	}
+	if _, err := accepted(res, err); err != nil {
+		return nil, err
+	}
+	a.finished(h.Key, h.Generation)
+	return &client.Observation{Outcome: "ok", Text: text + ". For more work, call bb_claim.", Ref: res.ResultRef, Version: res.Version}, nil
+}
+
+// save stores partial work in place of what was saved before, and renews the lease.
+func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *client.Observation, err error) {
+	op := &boardpb.Set{Key: in.ResultsKey, Value: jsonString(in.Content), Overwrite: true, ForClaim: h.Ref(), Cites: in.Cites}
+	if op.Key == "" {
+		if op.Key, err = a.partialKey(ctx, h.Key); err != nil {
+			return nil, err
+		}
+	}
+	if op.Key == h.Key {
+		op.ForClaim, op.Generation = nil, h.Generation
+	}
+	res, err := accepted(a.Loops.Do(ctx, a.Caller, h, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}}))
+	if err != nil {
+		return nil, err
+	}
+	seen := &client.Observation{Outcome: "ok", Ref: fmt.Sprintf("%s@%d", res.Key, res.Version), Version: res.Version}
+	seen.Text = "saved " + seen.Ref + " as partial work on " + h.Key + "; the next save replaces it. "
+	if res.Late {
+		seen.Text += "Your claim has ended, so stop this work. For more work, call bb_claim."
+	} else if renewed, err := accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault())); err != nil {
+		seen.Text += "The lease could not be renewed: call bb_finish with the action extend."
+	} else {
+		seen.Text += "The lease has " + span(renewed.ExpiresInMs) + " left."
+	}
+	return seen, nil
+}
+
+// partialKey returns a key of the agent's own for partial work on an item, such as
+// results/ann/claims/a. On a board without a place for that, it returns the item's key.
+func (a *Agent) partialKey(ctx context.Context, item string) (string, error) {
+	settings, err := a.settings(ctx)
+	for _, ns := range settings.GetNamespaces() {
+		if prefix, fits := strings.CutSuffix(ns.Pattern, "*/**"); fits && ns.Mode == boardpb.Mode_MODE_OWNED && !strings.Contains(prefix, "*") {
+			me, err := a.principal(ctx)
+			return prefix + me + "/" + item, err
+		}
+	}
+	return item, err
+}
