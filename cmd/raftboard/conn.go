@@ -33,28 +33,42 @@ func (a *app) connect(ctx context.Context) (*conn, error) {
 	if a.conn != nil {
 		return a.conn, nil
 	}
+	cfg, err := a.clientConfig()
+	if err != nil {
+		return nil, err
+	}
+	if err := reach(ctx, a.g.endpoints); err != nil {
+		return nil, err
+	}
+	c, err := client.Dial(cfg)
+	if err != nil {
+		return nil, err
+	}
+	a.conn = &conn{c}
+	return a.conn, nil
+}
+
+// clientConfig makes the client's configuration from the global flags, without asking a node.
+func (a *app) clientConfig() (client.Config, error) {
 	name, err := a.whoAmI()
 	if err != nil && a.g.token == "" && a.g.tokenFile == "" {
-		return nil, err
+		return client.Config{}, err
 	}
 	cfg := client.DefaultConfig()
 	cfg.Endpoints, cfg.As, cfg.User, cfg.Timeout = a.g.endpoints, a.g.as, name, a.g.timeout
 	cfg.Token, cfg.TokenFile = a.g.token, a.g.tokenFile
 	cfg.NoLeader = min(noLeader, cfg.Timeout)
 	if cfg.TLS, err = a.g.secure(); err != nil {
-		return nil, err
+		return client.Config{}, err
 	}
 	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
-		return nil, exitcode.Usagef("--cacert ca.crt", "a token is sent over TLS alone, and --cacert does not say whom to believe")
+		return client.Config{}, exitcode.Usagef("--cacert ca.crt", "a token is sent over TLS alone, and --cacert does not say whom to believe")
 	}
 	if err := a.g.checkToken(); err != nil {
-		return nil, err
+		return client.Config{}, err
 	}
 	if err := cfg.Validate(); err != nil {
-		return nil, exitcode.Usagef("--endpoints 127.0.0.1:8970", "%v", err)
-	}
-	if err := reach(ctx, a.g.endpoints); err != nil {
-		return nil, err
+		return client.Config{}, exitcode.Usagef("--endpoints 127.0.0.1:8970", "%v", err)
 	}
 	cfg.Name = "raftboard-cli/" + version()
 	if a.g.verbose {
@@ -69,12 +83,7 @@ func (a *app) connect(ctx context.Context) (*conn, error) {
 	if a.g.loop != "" {
 		cfg.OnEnded = a.warnEnded
 	}
-	c, err := client.Dial(cfg)
-	if err != nil {
-		return nil, err
-	}
-	a.conn = &conn{c}
-	return a.conn, nil
+	return cfg, nil
 }
 
 // warnEnded reports a lease of --loop that ended, whichever answer brought the news.

@@ -53,7 +53,7 @@ func (a *app) root() *cobra.Command {
 	for id, commands := range map[string][]*cobra.Command{
 		groupData:    slices.Concat(a.dataCommands(), a.readCommands(), a.provenanceCommands()),
 		groupWork:    append(a.workCommands(), a.resultsCommand(), a.purgeCommand()),
-		groupAgents:  a.agentCommands(),
+		groupAgents:  append(a.agentCommands(), a.mcpCommand()),
 		groupBoards:  a.boardCommands(),
 		groupCluster: a.clusterCommands(),
 		groupTools:   a.binaryCommands(),
@@ -123,7 +123,7 @@ func help(cmd *cobra.Command, _ []string) {
 		return
 	}
 	usage := cmd.UseLine()
-	if cmd.HasAvailableSubCommands() {
+	if cmd.HasAvailableSubCommands() && cmd.Example == "" {
 		usage = cmd.CommandPath() + " COMMAND [ARGUMENTS] [FLAGS]"
 	}
 	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", cmd.Short, usage)
@@ -159,7 +159,9 @@ func rootHelp(root *cobra.Command) string {
 				continue
 			}
 			name := c.Name()
-			if c.HasAvailableSubCommands() {
+			if c.HasAvailableSubCommands() && c.Example != "" { // it also runs by itself
+				name += " [" + names(c) + "]"
+			} else if c.HasAvailableSubCommands() {
 				name += " " + strings.ReplaceAll(names(c), ", ", "|")
 			}
 			list = append(list, name)

@@ -107,7 +107,7 @@ func reference(root *cobra.Command) string {
 			if c.Hidden {
 				continue
 			}
-			if c.HasAvailableSubCommands() {
+			if c.HasAvailableSubCommands() && c.Example == "" { // it only groups others
 				walk(c)
 				continue
 			}
@@ -119,6 +119,7 @@ func reference(root *cobra.Command) string {
 			if flags := c.NonInheritedFlags(); flags.HasAvailableFlags() {
 				b.WriteString("\n" + flagList(flags))
 			}
+			walk(c)
 		}
 	}
 	walk(root)

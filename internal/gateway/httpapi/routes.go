@@ -13,6 +13,7 @@ func (a *api) groups() []group {
 		claimRoutes(),
 		queueRoutes(),
 		loopRoutes(),
+		hookRoutes(),
 	}
 }
 

@@ -1,0 +1,39 @@
+package httpapi_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"raftboard/client"
+	"raftboard/transport/clustertest"
+)
+
+func TestTheHookGivesEachNoticeOnceAndRenewsLeases(t *testing.T) {
+	runCluster(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *session) {
+		const route = "POST /hooks/claude-code"
+		c.call(400, route, `{"hook_event_name":"Stop"}`)
+		ann := c.with("Raftboard-Agent: ann")
+		ann.call(400, route, `{"prompt":"private"}`)
+		lease := ann.call(200, "POST /claims", `{"key":"claims/a","ttl_ms":6000}`).text("lease")
+		if _, err := c.Dial("bob").Board("").CreateFile(t.Context(), "/shared_memory/private", "private", client.FileOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range []struct {
+			event string
+			told  bool
+		}{{`"Stop"`, false}, {`"PostToolBatch","agent_id":"sub"`, false}, {`"PostToolBatch"`, true}, {`"UserPromptSubmit"`, false}} {
+			time.Sleep(4 * time.Second)
+			r := ann.call(200, route, `{"session_id":"s","prompt":"private","hook_event_name":`+step.event+`}`)
+			if told := r.get("hookSpecificOutput") != nil; told != step.told {
+				t.Errorf("%s: told %v", step.event, told)
+			} else if told {
+				r.want(`{"hookSpecificOutput":{"hookEventName":"PostToolBatch"}}`)
+				if notice := r.text("hookSpecificOutput.additionalContext"); !strings.Contains(notice, "f-1") || strings.Contains(notice, "private") {
+					t.Error(notice)
+				}
+			}
+		}
+		ann.call(200, "POST /claims/"+lease+"/complete", "{}")
+	})
+}
