@@ -20,6 +20,9 @@ import (
 // times larger than their JSON. No operation takes as many.
 const maxElements = 100_000
 
+// verbatim is a body that need not be JSON. Its handler checks it.
+type verbatim []byte
+
 // decodeBody reads the body as JSON whatever its content type says, because `curl -d` calls it a
 // form. Unlike encoding/json, it refuses repeated members, names in the wrong case and broken text.
 func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
@@ -33,12 +36,11 @@ func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	trimmed := bytes.Trim(body, " \t\r\n")
 	switch {
-	case len(trimmed) > 0:
+	case len(in.body) > 0 && in.body[0].typ == reflect.TypeFor[verbatim]():
+	case len(trimmed) > 0 || len(in.body) > 0 && isRaw(in.body[0].typ):
 		if err := checkJSON(body); err != nil {
 			return err
 		}
-	case len(in.body) > 0 && isRaw(in.body[0].typ):
-		return badRequest("body", `send a JSON value, such as {"a":1}, "text" or null`, "the body is empty")
 	case len(in.body)+len(in.members) == 0:
 		return nil
 	default:
@@ -61,6 +63,8 @@ func checkJSON(body []byte) error {
 	res := &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Field: "body", Hint: "encode it as UTF-8"}
 	syntax, malformed := errors.AsType[*json.SyntaxError](json.Unmarshal(body, new(json.RawMessage)))
 	switch {
+	case len(body) == 0:
+		res.Message, res.Hint = "the body is empty", "send a JSON value"
 	case bytes.HasPrefix(body, []byte("\xff\xfe")) || bytes.HasPrefix(body, []byte("\xfe\xff")) || bytes.IndexByte(body[:min(2, len(body))], 0) >= 0:
 		res.Message = "the body looks like UTF-16 or UTF-32"
 	case malformed:

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -203,7 +204,9 @@ func (r *reply) conforms(sent string) error {
 	}
 	if r.StatusCode == 200 {
 		succeeded.Store(op, true)
-		req.Body = io.NopCloser(strings.NewReader(sent))
+		if op.Operation.RequestBody != nil {
+			req.Body, req.GetBody = io.NopCloser(strings.NewReader(cmp.Or(sent, "{}"))), nil
+		}
 		req.Header.Set("Content-Type", "application/json")
 		if err := openapi3filter.ValidateRequest(req.Context(), input); err != nil {
 			return err

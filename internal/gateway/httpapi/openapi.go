@@ -55,6 +55,7 @@ func components(named shapes) object {
 	for name, doc := range map[string]string{
 		headerIdempotencyKey: "Up to 64 bytes that identify this write. For one hour, a repeat gets the first answer and changes nothing.",
 		headerIncarnation:    "Refuse with 410 unless the board still has this incarnation.",
+		headerCallID:         "Up to 128 bytes that appear as call_id in the events of this request.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
 	} {
 		parameters[name] = parameter("header", name, false, typeSchema("string"), doc)
@@ -109,7 +110,7 @@ func (r *route) parameters() []object {
 		list = append(list, reference("parameters", "board"), reference("parameters", headerIncarnation), reference("parameters", headerAgent))
 	}
 	if r.method != http.MethodGet {
-		list = append(list, reference("parameters", headerIdempotencyKey))
+		list = append(list, reference("parameters", headerIdempotencyKey), reference("parameters", headerCallID))
 	}
 	add := func(in string, fields []field) {
 		for _, f := range fields {

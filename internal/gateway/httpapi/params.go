@@ -51,7 +51,7 @@ type inLoop struct {
 
 // who describes the caller to package lease.
 func (q *request) who(in inLoop) lease.Caller {
-	who := lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Loop: in.Loop, Key: q.idempotencyKey}
+	who := lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Loop: in.Loop, Key: q.idempotencyKey}
 	if in.Loop == "" {
 		who.Agent = q.caller.Agent
 	}
@@ -71,8 +71,7 @@ func (q *request) withLoop(in inLoop, use func(*client.Loop) error) error {
 	if !q.hasLoop(in) {
 		return needsLoop()
 	}
-	// The loop is attached to q.board, which holds the incarnation that the request demands.
-	return q.loops.With(q.r.Context(), q.who(in), func(l *client.Loop) error { return use(q.board.AttachLoop(l.ID())) })
+	return q.loops.With(q.r.Context(), q.who(in), use)
 }
 
 // loop is withLoop for a handler that cannot run twice. An agent's name costs it a commit.

@@ -10,17 +10,19 @@ func recordShapes() shapes {
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of?
 			results?:[Result]`,
-		"Problem":  "type? title status:int detail? ...Result",
+		"Problem":  "type? title status:int detail? ...Result text? ref?",
 		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
 		"Ended":    "key generation:int cause time",
 		"Counts":   "pattern? entries:int ready:int held:int delayed:int parked:int done:int blocked:int",
-		"FileAnswer": `path? deleted?:bool changed?:int more?:int from_line?:int lines?:int text? notice? instructions?
+		"FileAnswer": `path? deleted?:bool changed?:[string] more?:bool from_line?:int lines?:int text? notice? instructions?
 			files?:[FileRow] unseen?:int unseen_ids?:[string]`,
 		"FileRow":  "id path version:int author",
 		"LeaseRef": "key generation:int",
 		"Entry": `key version:int rev:int deleted?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
 			summary? cites?:[string] generation?:int execution? late?:bool for_claim?:LeaseRef`,
+		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
+		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int`,

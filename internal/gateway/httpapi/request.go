@@ -19,6 +19,7 @@ const (
 	headerIdempotencyKey = "Idempotency-Key"
 	headerReplayed       = "Idempotent-Replayed"
 	headerAgent          = "Raftboard-Agent"
+	headerCallID         = "Raftboard-Call-Id"
 	headerIncarnation    = "Raftboard-Incarnation"
 	headerRev            = "Raftboard-Rev"
 	headerStale          = "Raftboard-Stale"
@@ -42,6 +43,8 @@ type request struct {
 
 	endpoint *endpoint
 	segments []string
+	replay   *caller.Replay
+	shown    stamp // the revision that a feed has read, which q.board does not learn of
 }
 
 func (q *request) serve() {
@@ -62,11 +65,19 @@ func (q *request) serve() {
 }
 
 // prepare reads what all routes share.
-func (q *request) prepare() (err error) {
+func (q *request) prepare() error {
 	if q.endpoint.public {
 		return nil
 	}
 	q.caller = caller.From(q.ctx)
+	callID, err := q.singleHeader(headerCallID)
+	if err != nil {
+		return err
+	}
+	if callID != "" {
+		q.ctx = client.WithCallID(q.ctx, callID)
+		q.r = q.r.WithContext(q.ctx)
+	}
 	if name := q.pathValue("board"); name != "" {
 		incarnation, err := q.singleHeader(headerIncarnation)
 		if err = errors.Join(err, checkText("board", name)); err != nil {
@@ -76,6 +87,7 @@ func (q *request) prepare() (err error) {
 	}
 	if q.endpoint.method != http.MethodGet {
 		if q.idempotencyKey, err = q.singleHeader(headerIdempotencyKey); q.idempotencyKey != "" {
+			q.ctx, q.replay = caller.TrackReplay(q.ctx, q.idempotencyKey)
 			q.ctx = client.WithIdempotencyKey(q.ctx, q.idempotencyKey)
 		}
 	}
@@ -96,9 +108,15 @@ func (q *request) singleHeader(name string) (string, error) {
 
 // describeBoard sets the headers that say which state of the board the answer shows.
 func (q *request) describeBoard() {
+	if q.replay.Happened() {
+		q.w.Header().Set(headerReplayed, "true")
+	}
 	if q.board != nil && q.board.Rev() > 0 {
-		q.w.Header().Set(headerRev, strconv.FormatUint(q.board.Rev(), 10))
-		q.w.Header().Set(headerIncarnation, q.board.Incarnation())
+		q.shown = stamp{q.board.Incarnation(), q.board.Rev()}
+	}
+	if q.shown.incarnation != "" {
+		q.w.Header().Set(headerRev, strconv.FormatUint(q.shown.number, 10))
+		q.w.Header().Set(headerIncarnation, q.shown.incarnation)
 	}
 }
 

@@ -14,6 +14,10 @@ func (a *api) groups() []group {
 		queueRoutes(),
 		loopRoutes(),
 		hookRoutes(),
+		keyRoutes(),
+		eventRoutes(),
+		overviewRoutes(),
+		fileRoutes(),
 	}
 }
 

@@ -81,7 +81,7 @@ func typeSchema(typ string) object {
 	case "time":
 		return object{"type": "string", "format": "date-time"}
 	case "any":
-		return object{"description": "Any JSON value."}
+		return object{"type": []string{"object", "array", "string", "number", "boolean", "null"}}
 	}
 	return reference("schemas", typ)
 }

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 )
@@ -13,18 +15,36 @@ func Write(w http.ResponseWriter, r *boardpb.Result) { WriteStatus(w, Status(r),
 
 // WriteStatus is Write with a status that the result alone does not tell.
 func WriteStatus(w http.ResponseWriter, status int, r *boardpb.Result) {
+	if ms := r.GetRetryAfterMs(); ms > 0 {
+		w.Header().Set("Retry-After", strconv.FormatInt((ms+999)/1000, 10))
+	}
+	WriteMembers(w, status, members(r))
+}
+
+// WriteMembers answers with a problem that does not come from a Result.
+func WriteMembers(w http.ResponseWriter, status int, members jsonform.Object) {
 	h := w.Header()
 	h.Set("Content-Type", "application/problem+json")
+	h.Set("Cache-Control", "no-store") // caches may otherwise keep a 404 or 410
 	if status == http.StatusUnauthorized {
 		h.Set("WWW-Authenticate", `Bearer realm="raftboard"`)
 	}
-	if ms := r.GetRetryAfterMs(); ms > 0 {
-		h.Set("Retry-After", strconv.FormatInt((ms+999)/1000, 10))
-	}
-	body := jsonform.Obj("title", http.StatusText(status), "status", status)
-	body.AddSet("detail", r.GetMessage())
 	w.WriteHeader(status)
-	_, _ = w.Write(append(jsonform.AppendJSON(nil, append(body, jsonform.Result(r)...), false), '\n')) // fails if the caller has left
+	_, _ = w.Write(append(jsonform.AppendJSON(nil, titled(status, members), false), '\n')) // fails if the caller has left
+}
+
+// Object returns the body of a problem, for a stream whose status is sent already.
+func Object(status int, r *boardpb.Result) jsonform.Object { return titled(status, members(r)) }
+
+func titled(status int, members jsonform.Object) jsonform.Object {
+	return append(jsonform.Obj("title", http.StatusText(status), "status", status), members...)
+}
+
+func members(r *boardpb.Result) (o jsonform.Object) {
+	r = proto.CloneOf(r)
+	r.Hint = hint(r)
+	o.AddSet("detail", r.GetMessage())
+	return append(o, jsonform.Result(r)...)
 }
 
 // Status is the HTTP status of a refusal. 429 and 503 mean that the same request may pass later.

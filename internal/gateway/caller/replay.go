@@ -1,0 +1,46 @@
+package caller
+
+import (
+	"context"
+	"sync/atomic"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	wirepb "raftboard/transport/pb"
+)
+
+// Replay tells whether the board already knew a request's idempotency key. It serves handlers that
+// never see the Result, such as those of tools.
+type Replay struct {
+	key                string
+	answered, replayed atomic.Bool
+}
+
+type replayKey struct{}
+
+// TrackReplay follows the write that is sent with this context and key.
+func TrackReplay(ctx context.Context, key string) (context.Context, *Replay) {
+	r := &Replay{key: key}
+	return context.WithValue(ctx, replayKey{}, r), r
+}
+
+// Happened reports whether the write got the answer of an earlier one. It is false for nil.
+func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
+
+// ReportReplays returns a connection that keeps the Replay of each call's context up to date.
+func ReportReplays(conn inprocess.Conn) inprocess.Conn { return reportingConn{conn} }
+
+type reportingConn struct{ inprocess.Conn }
+
+func (c reportingConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
+	response := c.Conn.Apply(ctx, request)
+	r, _ := ctx.Value(replayKey{}).(*Replay)
+	if r == nil || r.key != request.GetCommand().GetIdempotencyKey() {
+		return response
+	}
+	// Only the first answer counts, because a claim that waits asks again under the same key.
+	if res := response.GetResult(); (res.GetReplayed() || res.GetCode() == boardpb.Code_CODE_UNSPECIFIED) && !r.answered.Swap(true) {
+		r.replayed.Store(res.GetReplayed())
+	}
+	return response
+}

@@ -1,0 +1,98 @@
+package httpapi
+
+import (
+	"strconv"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A stamp is a version or revision together with the incarnation in which it counts. It is written
+// INCARNATION-NUMBER, or as the number alone, since the default board has no incarnation before its
+// first write.
+type stamp struct {
+	incarnation string
+	number      uint64
+}
+
+func (s stamp) String() string {
+	if s.incarnation == "" {
+		return strconv.FormatUint(s.number, 10)
+	}
+	return s.incarnation + "-" + strconv.FormatUint(s.number, 10)
+}
+
+func parseStamp(text string) (stamp, bool) {
+	i := strings.LastIndexByte(text, '-')
+	incarnation := text[:max(i, 0)]
+	if i == 0 || i > 64 || strings.TrimLeft(incarnation, "0123456789abcdef-") != "" {
+		return stamp{}, false
+	}
+	number, err := strconv.ParseUint(text[i+1:], 10, 63)
+	return stamp{incarnation, number}, err == nil
+}
+
+// An eventCursor is a place in the feed: behind a whole revision (STAMP), or behind one of its
+// events (STAMP.SUB).
+type eventCursor struct {
+	stamp
+	sub    uint32
+	inside bool
+}
+
+func (c eventCursor) String() string {
+	if !c.inside {
+		return c.stamp.String()
+	}
+	return c.stamp.String() + "." + strconv.FormatUint(uint64(c.sub), 10)
+}
+
+func parseEventCursor(text string) (eventCursor, bool) {
+	text, digits, inside := strings.Cut(text, ".")
+	rev, ok := parseStamp(text)
+	sub, err := strconv.ParseUint(digits, 10, 32)
+	return eventCursor{rev, uint32(sub), inside}, ok && (!inside || err == nil && rev.number > 0)
+}
+
+// nextRev is the first revision that may hold an event behind the cursor.
+func (c eventCursor) nextRev() uint64 {
+	if c.inside {
+		return c.number
+	}
+	return c.number + 1
+}
+
+func (c eventCursor) passed(e *boardpb.Event) bool {
+	return e.Rev < c.nextRev() || e.Rev == c.number && e.Sub <= c.sub
+}
+
+// A pageCursor continues a listing behind a key, at the revision of its first page (STAMP:KEY).
+type pageCursor struct {
+	stamp
+	after string
+}
+
+func (c pageCursor) String() string { return c.stamp.String() + ":" + c.after }
+
+func parsePageCursor(text string) (pageCursor, bool) {
+	text, after, _ := strings.Cut(text, ":")
+	rev, ok := parseStamp(text)
+	return pageCursor{rev, after}, ok && rev.number > 0 && after != ""
+}
+
+func badCursor(name, text string) error {
+	return badRequest(name, "copy it unchanged from an earlier answer of this route", "`%.80s` is not a cursor", text)
+}
+
+// bind makes the board refuse the request's calls with reset unless it has this incarnation.
+func (q *request) bind(incarnation string) error {
+	switch bound := q.board.Incarnation(); {
+	case incarnation == "" || incarnation == bound:
+	case bound == "":
+		q.board = q.caller.Client.BoardOf(q.board.Name(), incarnation)
+	default:
+		return refuse(&boardpb.Result{Code: boardpb.Code_CODE_RESET, Message: "the request names two incarnations of the board",
+			Hint: "drop the cursors, ETags and leases from before the board was replaced, and read it again"})
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"mime"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/problem"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	mediaEventStream = "text/event-stream"
+	commentEvery     = 15 * time.Second
+)
+
+// acceptsEventStream reports whether an Accept header names a stream, and does not prefer JSON.
+func acceptsEventStream(accept string) bool {
+	quality := map[string]float64{}
+	for choice := range strings.SplitSeq(accept, ",") {
+		if media, params, err := mime.ParseMediaType(choice); err == nil {
+			quality[media], _ = strconv.ParseFloat(cmp.Or(params["q"], "1"), 64) // a malformed weight is 0
+		}
+	}
+	return quality[mediaEventStream] > 0 && quality[mediaEventStream] >= quality[mediaJSON]
+}
+
+// An eventStream sends a feed as server-sent events. It has no queue: the node reads the next events
+// only when the last ones are written, and the gateway's write deadline cuts off a reader that stalls.
+type eventStream struct {
+	*feed
+	writing chan struct{} // held for each write; a mutex would stop virtual time while a write blocks
+	begun   bool          // the status is sent, so a refusal has to be an event
+}
+
+func streamEvents(f *feed, snapshot bool) error {
+	s := &eventStream{feed: f, writing: make(chan struct{}, 1)}
+	request := s.request()
+	if snapshot {
+		request.Start = &wirepb.WatchRequest_Snapshot{Snapshot: true}
+	}
+	ctx, cancel := context.WithCancelCause(s.q.ctx)
+	var comments sync.WaitGroup
+	err := s.watch(ctx, request, func(m *wirepb.WatchResponse) error {
+		s.writing <- struct{}{}
+		defer func() { <-s.writing }()
+		if !s.begun {
+			if err := s.begin(); err != nil {
+				return err
+			}
+			comments.Go(func() { cancel(s.keepAlive(ctx)) })
+		}
+		return s.send(ctx, m, snapshot)
+	})
+	err = cmp.Or(context.Cause(ctx), err)
+	cancel(nil)
+	comments.Wait()
+	if !s.begun {
+		return err
+	}
+	if err != nil {
+		s.end(err)
+	}
+	return errAnswered
+}
+
+func (s *eventStream) begin() error {
+	s.begun = true
+	h := s.q.w.Header()
+	h.Set("Content-Type", mediaEventStream)
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Accel-Buffering", "no")
+	if s.q.r.Method == http.MethodHead {
+		return errEnough
+	}
+	_, err := s.q.w.Write([]byte("retry: 1000\n\n"))
+	return err
+}
+
+func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapshot bool) error {
+	if entry := m.GetEntry(); entry != nil { // without an id, a snapshot that breaks off begins again
+		return s.write("snapshot", "", jsonform.Watched(nil, entry, s.filter.IncludeValues, false))
+	}
+	err := s.advance(ctx, m, func(e *wirepb.WatchEvent) error { return s.write("", s.cursor.String(), s.object(e)) })
+	if err == nil && m.GetEvents() == nil && (m.GetOpened() == nil || !snapshot) {
+		err = s.write("bookmark", s.cursor.String(), jsonform.Obj("rev", s.cursor.nextRev()-1))
+	}
+	return cmp.Or(err, http.NewResponseController(s.q.w).Flush())
+}
+
+func (s *eventStream) write(event, id string, data jsonform.Object) error {
+	text := make([]byte, 0, 512)
+	if event != "" {
+		text = append(text, "event: "+event+"\n"...)
+	}
+	if id != "" {
+		text = append(text, "id: "+id+"\n"...)
+	}
+	_, err := s.q.w.Write(append(jsonform.AppendJSON(append(text, "data: "...), data, true), "\n\n"...))
+	return err
+}
+
+// keepAlive sends comments. It ends the stream on a node that has lost its majority, where they
+// would keep the reader waiting while the other nodes move on.
+func (s *eventStream) keepAlive(ctx context.Context) error {
+	for tick := time.Tick(commentEvery); ; {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick:
+		}
+		s.writing <- struct{}{}
+		_, err := s.q.w.Write([]byte(": keepalive\n\n"))
+		err = cmp.Or(err, http.NewResponseController(s.q.w).Flush())
+		<-s.writing
+		if err != nil {
+			return err
+		}
+		if s.stale {
+			continue
+		}
+		if _, err := s.head(ctx, ""); errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) {
+			return err
+		}
+	}
+}
+
+// end says why the stream ends. After a reset, resuming is of no use.
+func (s *eventStream) end(err error) {
+	res, event := resultOf(err), "end"
+	status := problem.Status(res)
+	if status == http.StatusGone || status == http.StatusNotFound {
+		event = "reset"
+	} else if status == http.StatusServiceUnavailable || errors.Is(err, client.ErrSlowReader) {
+		res.Proposed = boardpb.Proposed_PROPOSED_NO
+		res.Hint = "connect to any node again, with the last id in the header Last-Event-ID"
+	}
+	_ = s.write(event, "", problem.Object(status, res)) // the reader may be gone
+}

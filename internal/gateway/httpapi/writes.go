@@ -1,0 +1,200 @@
+package httpapi
+
+import (
+	"cmp"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+)
+
+// underLease is embedded in the input of a write that a holder can make under its lease.
+type underLease struct {
+	Lease *string `query:"lease" doc:"The handle of a claim. The write happens only while you hold that lease."`
+	inLoop
+}
+
+// parseLease reads the handle in a parameter, if it was sent, and binds the request to its incarnation.
+func (q *request) parseLease(text *string) (*lease.Handle, error) {
+	if text == nil {
+		return nil, nil
+	}
+	h, err := lease.Parse(*text)
+	return &h, cmp.Or(err, q.bind(h.Incarnation))
+}
+
+// doUnder sends a command in the loop that holds a lease, or in the request's loop if held is nil.
+func (q *request) doUnder(held *lease.Handle, in inLoop, cmd *boardpb.Command) (*boardpb.Result, error) {
+	if held == nil {
+		return q.do(in, cmd)
+	}
+	return q.loops.Do(q.r.Context(), q.who(in), *held, cmd)
+}
+
+// doGuarded sends one operation under a guard that it has no field for, and returns its own result.
+func (q *request) doGuarded(held *lease.Handle, in inLoop, guard *boardpb.Guard, op *boardpb.TxnOp) (*boardpb.Result, error) {
+	txn := &boardpb.Txn{Guards: []*boardpb.Guard{guard}, Ops: []*boardpb.TxnOp{op}}
+	res, err := q.doUnder(held, in, &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}})
+	if own := res.GetResults(); len(own) == 1 {
+		res.Key, res.Version, res.Late, res.Results = own[0].Key, own[0].Version, own[0].Late, nil
+	}
+	return res, err
+}
+
+func holds(h *lease.Handle) *boardpb.Guard {
+	return &boardpb.Guard{Test: &boardpb.Guard_Lease{Lease: h.Ref()}}
+}
+
+// valueInput is what a set and an append have in common.
+type valueInput struct {
+	Key        string   `path:"key"`
+	Value      verbatim `body:"value" doc:"Any JSON value. It is stored byte for byte."`
+	Text       bool     `query:"text" doc:"The body is plain text, which is stored as a JSON string."`
+	Summary    string   `query:"summary" doc:"What the value says, on one line of at most 200 characters."`
+	Source     string   `query:"source" doc:"Where the value comes from."`
+	Cites      []string `query:"cite" doc:"A record that the value rests on, as KEY@VERSION."`
+	Generation uint64   `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
+	ForClaim   *string  `query:"for_claim" doc:"The handle of a claim whose partial work this is. It is stored even after the lease has ended."`
+	underLease
+}
+
+// operation returns the write without its condition, and the lease whose loop must send it.
+func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error) {
+	op := &boardpb.Set{Key: in.Key, Value: in.Value, Summary: in.Summary, Source: in.Source, Cites: in.Cites, Generation: in.Generation}
+	if in.Text {
+		if err := checkText("body", string(in.Value)); err != nil {
+			return nil, nil, err
+		}
+		op.Value = jsonform.AppendString(nil, string(in.Value))
+	} else if err := checkJSON(in.Value); err != nil {
+		resultOf(err).Hint += "; for plain text, add ?text to the URL"
+		return nil, nil, err
+	}
+	held, heldErr := q.parseLease(in.Lease)
+	claim, claimErr := q.parseLease(in.ForClaim)
+	if claim != nil {
+		op.ForClaim = claim.Ref()
+	}
+	if held != nil && held.Key == in.Key {
+		op.Generation = held.Generation
+	} else if held != nil {
+		op.Fence = held.Ref()
+	}
+	return op, cmp.Or(held, claim), cmp.Or(heldErr, claimErr)
+}
+
+type setKeyInput struct {
+	valueInput
+	conditional
+}
+
+func setKey(q *request, in *setKeyInput) (jsonform.Object, error) {
+	cond, condErr := in.parse()
+	op, held, err := in.operation(q)
+	if err = cmp.Or(condErr, err, q.bind(cond.incarnation)); err != nil {
+		return nil, err
+	}
+	op.IfVersion, op.Overwrite = cond.number, cond.anyVersion
+	var res *boardpb.Result
+	if in.IfMatch == "*" {
+		exists := &boardpb.Guard{Test: &boardpb.Guard_Exists{Exists: in.Key}}
+		res, err = q.doGuarded(held, in.inLoop, exists, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: op}})
+	} else {
+		res, err = q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}})
+	}
+	if res.GetVersion() > 0 {
+		q.w.Header().Set("ETag", etag(q.board.Incarnation(), res.Version))
+	}
+	answer, err := written(res, err)
+	return answer, cond.explain(err)
+}
+
+type appendItemInput struct {
+	valueInput
+	Unique bool `query:"unique" doc:"In a unique namespace, add nothing if an equal item is there."`
+}
+
+func appendItem(q *request, in *appendItemInput) (jsonform.Object, error) {
+	set, held, err := in.operation(q)
+	if err != nil {
+		return nil, err
+	}
+	op := &boardpb.Append{Key: set.Key, Value: set.Value, Summary: set.Summary, Source: set.Source, Cites: set.Cites,
+		Generation: set.Generation, ForClaim: set.ForClaim, Fence: set.Fence, Unique: in.Unique}
+	return written(q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Append{Append: op}}))
+}
+
+type deleteKeyInput struct {
+	Key        string `path:"key"`
+	Generation uint64 `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
+	conditional
+	underLease
+}
+
+func deleteKey(q *request, in *deleteKeyInput) (jsonform.Object, error) {
+	cond, condErr := in.parse()
+	held, err := q.parseLease(in.Lease)
+	if err = cmp.Or(condErr, err, q.bind(cond.incarnation)); err != nil {
+		return nil, err
+	}
+	if cond.source != "" && cond.number == 0 && !cond.anyVersion { // the board would delete any version
+		return nil, badRequest(cond.source, "name the version that you read, or send no condition", "a delete cannot demand that the key is absent")
+	}
+	op := &boardpb.Delete{Key: in.Key, IfVersion: cond.number, Generation: in.Generation}
+	var res *boardpb.Result
+	if held != nil && held.Key != in.Key {
+		res, err = q.doGuarded(held, in.inLoop, holds(held), &boardpb.TxnOp{Op: &boardpb.TxnOp_Delete{Delete: op}})
+	} else {
+		if held != nil {
+			op.Generation = held.Generation
+		}
+		res, err = q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}})
+	}
+	answer, err := written(res, err)
+	return answer, cond.explain(err)
+}
+
+type runTxnInput struct {
+	jsonform.TxnInput
+	underLease
+}
+
+func runTxn(q *request, in *runTxnInput) (jsonform.Object, error) {
+	txn, refused := in.Txn()
+	if refused != nil {
+		return nil, refuse(refused)
+	}
+	held, err := q.parseLease(in.Lease)
+	if err != nil {
+		return nil, err
+	}
+	if held != nil {
+		txn.Guards = append(txn.Guards, holds(held))
+	}
+	cmd := &boardpb.Command{Op: &boardpb.Command_Txn{Txn: txn}}
+	res, err := q.doUnder(held, in.inLoop, cmd)
+	answer, err := written(res, err)
+	results, _ := answer.Get("results").([]jsonform.Object)
+	for i := range results {
+		if claim := txn.Ops[i].GetClaim(); claim != nil {
+			h := lease.Handle{Incarnation: q.board.Incarnation(), Loop: cmd.Loop, Key: claim.Key, Generation: res.Results[i].Generation}
+			if held != nil {
+				h.Loop = held.Loop
+			}
+			results[i].Add("lease", h.String())
+		}
+	}
+	return answer, err
+}
+
+type reportConflictInput struct {
+	Key      string `path:"key"`
+	Version  uint64 `json:"version" required:"true" doc:"The version in the last conflict."`
+	Attempts uint32 `json:"attempts" required:"true"`
+	inLoop
+}
+
+func reportConflict(q *request, in *reportConflictInput) (jsonform.Object, error) {
+	op := &boardpb.ReportConflict{Key: in.Key, Version: in.Version, Attempts: in.Attempts}
+	return written(q.do(in.inLoop, &boardpb.Command{Op: &boardpb.Command_ReportConflict{ReportConflict: op}}))
+}
