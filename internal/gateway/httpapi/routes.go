@@ -18,6 +18,7 @@ func (a *api) groups() []group {
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),
+		toolRoutes(),
 	}
 }
 

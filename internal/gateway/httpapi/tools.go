@@ -1,0 +1,52 @@
+package httpapi
+
+import (
+	"cmp"
+
+	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/jsonform"
+)
+
+func toolRoutes() group {
+	t := tools{toolset.NewCatalog()}
+	return group{name: "tools", about: "The tools of the MCP server, for a host that calls a model's API itself.", routes: []route{
+		{method: "GET", path: onBoard + "/tools", id: "listTools", summary: "List the tools that the board offers to a model",
+			handler: handle(t.list), answer: "tools:[Tool]"},
+		{method: "POST", path: onBoard + "/tools/{name}", id: "runTool", summary: "Run a tool call that a model made",
+			handler: handle(t.run), answer: "Observation"},
+	}, shapes: shapes{"Tool": "name description input_schema:{any}"}}
+}
+
+type tools struct{ catalog *toolset.Catalog }
+
+type listToolsInput struct {
+	Toolsets string `query:"toolsets" doc:"What to add to the default tools: phases, transcript or all."`
+	reading
+}
+
+func (t tools) list(q *request, in *listToolsInput) (jsonform.Object, error) {
+	set, setErr := t.catalog.Select(in.Toolsets)
+	settings, err := q.settings(in.reading)
+	if err = cmp.Or(setErr, err); err != nil {
+		return nil, err
+	}
+	return jsonform.Obj("tools", jsonform.Each(set.OfferedBy(settings), func(tool toolset.Tool) jsonform.Object {
+		return jsonform.Obj("name", tool.Name, "description", tool.Description, "input_schema", jsonform.Raw(tool.InputSchema))
+	})), nil
+}
+
+type runToolInput struct {
+	Name  string   `path:"name"`
+	Input verbatim `body:"input" doc:"The input that the model gave. The tool tells the model what is wrong with it."`
+	inLoop
+}
+
+func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
+	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
+	agent.Renew = true // a model cannot send heartbeats
+	seen, err := t.catalog.Call(q.ctx, agent, in.Name, in.Input)
+	if err != nil {
+		return nil, err
+	}
+	return q.observed(seen, toolset.Failed(in.Name, seen))
+}
