@@ -57,10 +57,14 @@ func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
 	return answer.GetHead().GetSettings()
 }
 
+func (s *session) instructions(ctx context.Context) string {
+	return modeltext.Prompt(modeltext.MCP, s.agent.Board, s.settings(ctx))
+}
+
 func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.Server {
 	server := sdk.NewServer(&sdk.Implementation{Name: "raftboard", Version: version}, &sdk.ServerOptions{
 		// Empty capabilities promise no logging and no notifications.
-		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}, Resources: &sdk.ResourceCapabilities{}},
+		Capabilities: &sdk.ServerCapabilities{Tools: &sdk.ToolCapabilities{}, Resources: &sdk.ResourceCapabilities{}, Prompts: &sdk.PromptCapabilities{}},
 		// A shared cache would show one caller's board to another.
 		SetCacheable: func(_ context.Context, _ sdk.Request, c *sdk.Cacheable) { *c = sdk.Cacheable{CacheScope: "private"} },
 	})
@@ -76,6 +80,11 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 		})
 	}
 	addResources(server, catalog)
+	// Some hosts ignore a server's instructions.
+	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
+		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
+			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: sessionOf(ctx).instructions(ctx)}}}}, nil
+		})
 	server.AddReceivingMiddleware(fitToBoard(set))
 	return server
 }
@@ -101,9 +110,9 @@ func fitToBoard(set toolset.Set) sdk.Middleware {
 			}
 			switch s := sessionOf(ctx); result := result.(type) {
 			case *sdk.InitializeResult:
-				result.Instructions = modeltext.Prompt(modeltext.MCP, s.agent.Board, s.settings(ctx))
+				result.Instructions = s.instructions(ctx)
 			case *sdk.DiscoverResult:
-				result.Instructions = modeltext.Prompt(modeltext.MCP, s.agent.Board, s.settings(ctx))
+				result.Instructions = s.instructions(ctx)
 			case *sdk.ListToolsResult:
 				offered := set.OfferedBy(s.settings(ctx))
 				result.Tools = slices.DeleteFunc(result.Tools, func(listed *sdk.Tool) bool {

@@ -30,8 +30,13 @@ type Keeper interface {
 	Finished(key string, generation uint64)
 }
 
-// board returns a fresh handle, so that a board which was made anew does not refuse the call.
-func (a *Agent) board() *client.Board { return a.Client.BoardOf(a.Board, "") }
+// board returns a fresh handle unless the caller bound one, so that a board which was made anew does not refuse the call.
+func (a *Agent) board() *client.Board {
+	if a.Bound != nil {
+		return a.Bound
+	}
+	return a.Client.BoardOf(a.Board, "")
+}
 
 func (a *Agent) hasLoop() bool { return a.Loop != "" || a.Agent != "" }
 

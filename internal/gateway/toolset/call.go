@@ -35,7 +35,7 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 			known = append(known, t.Name)
 		}
 		return &client.Observation{Outcome: "bad_request",
-			Text: fmt.Sprintf("bad_request: no tool is called %.64q. Call one of %s", name, strings.Join(known, ", "))}, nil
+			Text: fmt.Sprintf("bad_request: no tool is called %.64q; there are %s. Call one of them", name, strings.Join(known, ", "))}, nil
 	}
 	seen, err := c.tools[i].run(ctx, a, input)
 	if refused, is := errors.AsType[*client.Error](err); is && !forHost(refused.Result) {
