@@ -64,5 +64,5 @@ func workloads() []string {
 	for _, c := range contests() {
 		names = append(names, c.workload)
 	}
-	return append(names, watch, failover, restart)
+	return append(names, watch, failover, restart, httpSet, httpVsGRPC, mcpVsGRPC, streams)
 }

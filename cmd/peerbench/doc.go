@@ -14,4 +14,5 @@
 //
 // The files: contest.go says which work is compared with which, rounds.go takes turns, etcd.go and
 // raftboard.go are the two sides, failover.go kills leaders, restart.go starts them again, report.go prints.
+// faces.go, httpwork.go and streams.go measure the HTTP port.
 package main

@@ -166,16 +166,20 @@ func (e *etcd) pids() (out []int) {
 
 func (e *etcd) appends() string { return put }
 
-func (e *etcd) killLeader(ctx context.Context) (func(context.Context) error, error) {
-	var victim *etcdNode
-	err := e.await(ctx, "no leader of etcd was found", func(ctx context.Context) bool {
+func (e *etcd) leader(ctx context.Context) (found *etcdNode, err error) {
+	err = e.await(ctx, "no leader of etcd was found", func(ctx context.Context) bool {
 		for _, n := range e.nodes {
 			if leader := e.leaderOf(ctx, n); leader != 0 && leader == n.id {
-				victim = n
+				found = n
 			}
 		}
-		return victim != nil
+		return found != nil
 	})
+	return found, err
+}
+
+func (e *etcd) killLeader(ctx context.Context) (func(context.Context) error, error) {
+	victim, err := e.leader(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"golang.org/x/sync/errgroup"
 
@@ -19,14 +20,21 @@ type etcdPlace struct {
 	clients []*clientv3.Client
 	callers int
 	value   string
+	leader  string // its URL
+	http    *http.Client
 }
 
 // callerKeys is how many keys a caller goes round, as on our side.
 const callerKeys = 8
 
-func (e *etcd) open(_ context.Context, callers int) (place, error) {
+func (e *etcd) open(ctx context.Context, callers int) (place, error) {
 	e.places++
 	p := &etcdPlace{prefix: fmt.Sprintf("p%d/", e.places), callers: callers, value: string(bytes.Repeat([]byte("x"), valueSize))}
+	leader, err := e.leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p.leader, p.http = leader.client, newHTTPClient(callers)
 	for range e.connections {
 		c, err := e.dial()
 		if err != nil {
@@ -39,6 +47,7 @@ func (e *etcd) open(_ context.Context, callers int) (place, error) {
 
 // close deletes the keys, as a board is deleted on our side.
 func (p *etcdPlace) close(ctx context.Context) error {
+	p.http.CloseIdleConnections()
 	var err error
 	if len(p.clients) > 0 {
 		_, err = p.clients[0].Delete(ctx, p.prefix, clientv3.WithPrefix())
@@ -64,18 +73,18 @@ func (o *own) turn() int {
 	return n
 }
 
-func (p *etcdPlace) owners() []own {
-	all := make([]own, p.callers)
+func owners(prefix string, callers int) []own {
+	all := make([]own, callers)
 	for i := range all {
 		for n := range callerKeys {
-			all[i].keys[n] = fmt.Sprintf("%sc%d/%d", p.prefix, i, n)
+			all[i].keys[n] = fmt.Sprintf("%sc%d/%d", prefix, i, n)
 		}
 	}
 	return all
 }
 
 func (p *etcdPlace) work(ctx context.Context, name string) (bench.Work, error) {
-	all := p.owners()
+	all := owners(p.prefix, p.callers)
 	switch name {
 	case put:
 		return p.puts(all), nil
@@ -86,6 +95,8 @@ func (p *etcdPlace) work(ctx context.Context, name string) (bench.Work, error) {
 			o.revisions[n], err = p.swap(ctx, caller, o.keys[n], o.revisions[n])
 			return err
 		}}, nil
+	case setOverHTTP:
+		return p.gatewaySets(all), nil
 	case twoSteps:
 		return p.twoSteps(all), nil
 	case get:

@@ -48,7 +48,7 @@ func parse() (s settings, err error) {
 	flag.DurationVar(&s.warmup, "warmup", time.Second, "before that")
 	flag.StringVar(&callers, "callers", "1,64,256", "callers at the same time; every number is measured")
 	flag.StringVar(&list, "workloads", strings.Join(workloads(), ","), "what is measured")
-	flag.IntVar(&s.watchers, "watchers", 1000, "of the workload watch")
+	flag.IntVar(&s.watchers, "watchers", 1000, "of the workloads watch and streams")
 	flag.IntVar(&s.writes, "writes", 50_000, "of the workload restart, before a node is killed and started again")
 	flag.IntVar(&s.connections, "connections", 8, "that callers share, on both sides")
 	flag.StringVar(&s.dir, "dir", "", "where all data is kept meanwhile (default: for temporary files, if that is a disk)")

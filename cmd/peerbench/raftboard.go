@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"os"
 	"path/filepath"
 
@@ -25,7 +26,7 @@ func startBoard(ctx context.Context, binary, home string, connections int, flags
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
-	c, err := localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: dir, Nodes: 3, As: principal, Flags: flags,
+	c, err := localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: dir, Nodes: 3, As: principal, Flags: flags, HTTP: true,
 		Say: func(string, string) {}})
 	if err != nil {
 		c.Close()
@@ -61,15 +62,33 @@ func (b *board) close() error {
 }
 
 func (b *board) open(ctx context.Context, callers int) (place, error) {
+	leader, err := b.cluster.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
 	own, err := bench.OpenBoard(ctx, bench.Target{Endpoints: b.cluster.Endpoints(0), As: principal, Connections: b.connections,
 		Callers: callers, Size: valueSize})
-	return boardPlace{own}, err
+	return boardPlace{own, leader, newHTTPClient(callers), callers}, err
 }
 
-type boardPlace struct{ *bench.Board }
+type boardPlace struct {
+	*bench.Board
+	leader  *localcluster.Node
+	http    *http.Client
+	callers int
+}
 
 func (p boardPlace) work(ctx context.Context, name string) (bench.Work, error) {
+	switch name {
+	case setOverHTTP:
+		return p.httpSets(valueSize), nil
+	case setOverMCP:
+		return p.mcpSets(), nil
+	}
 	return p.Work(ctx, name)
 }
-func (p boardPlace) feed() bench.Feed                { return p.Feed() }
-func (p boardPlace) close(ctx context.Context) error { return p.Close(ctx) }
+func (p boardPlace) feed() bench.Feed { return p.Feed() }
+func (p boardPlace) close(ctx context.Context) error {
+	p.http.CloseIdleConnections()
+	return p.Close(ctx)
+}

@@ -24,6 +24,9 @@ type row struct {
 	RaftboardGap float64  `json:"raftboard_gap_ms,omitempty"` // of failover and restart, of which the ratio is
 	PeerGap      float64  `json:"peer_gap_ms,omitempty"`
 	OverWrite    float64  `json:"p99_over_write,omitempty"` // of watch: our deliveries' p99 to our writes'
+	Baseline     string   `json:"baseline,omitempty"`       // what stands in etcd's place
+	PeakMiB      float64  `json:"peak_mib,omitempty"`       // of streams
+	FirstMiB     float64  `json:"first_mib,omitempty"`
 	Rounds       int      `json:"rounds"`
 	Dropped      int      `json:"dropped"` // rounds in which other processes took the processor
 	Failures     []string `json:"failures,omitempty"`
@@ -42,7 +45,7 @@ func median(values []float64) float64 {
 }
 
 func (r *result) row() row {
-	out := row{Workload: r.workload, Callers: r.callers, Rounds: len(r.pairs), Dropped: r.dropped, Failures: r.failures}
+	out := row{Workload: r.workload, Callers: r.callers, Rounds: len(r.pairs), Dropped: r.dropped, Failures: r.failures, Baseline: baseline(r.workload)}
 	if len(r.pairs) == 0 {
 		return out
 	}
@@ -57,10 +60,14 @@ func (r *result) row() row {
 	delay := func(side int, percent float64) func(pair) float64 {
 		return func(p pair) float64 { return p[side].sample.Millis(percent) }
 	}
-	if r.workload == failover || r.workload == restart {
+	switch r.workload {
+	case failover, restart:
 		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].gap.Seconds() * 1000 } }
 		out.RaftboardGap, out.PeerGap = of(speed(0)), of(speed(1))
-	} else {
+	case streams:
+		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].mib } }
+		out.PeakMiB, out.FirstMiB = of(speed(0)), of(speed(1))
+	default:
 		out.RaftboardOps, out.PeerOps = of(speed(0)), of(speed(1))
 		out.RaftboardP50, out.PeerP50 = of(delay(0, 50)), of(delay(1, 50))
 		out.P50Ratio = of(func(p pair) float64 { return delay(0, 50)(p) / delay(1, 50)(p) })
@@ -101,13 +108,19 @@ func printTable(w io.Writer, rows []row) error {
 		ratio, spread, half, ours, theirs := "–", "–", "–", "–", "–"
 		if r.Rounds > 0 {
 			ratio, spread = fmt.Sprintf("%.2f ×", r.RatioMedian), fmt.Sprintf("%.2f–%.2f", r.RatioMin, r.RatioMax)
-			if r.Workload == failover || r.Workload == restart {
+			switch r.Workload {
+			case failover, restart:
 				ours, theirs = fmt.Sprintf("%.0f ms", r.RaftboardGap), fmt.Sprintf("%.0f ms", r.PeerGap)
-			} else {
+			case streams:
+				ours, theirs = fmt.Sprintf("at most %.0f MiB", r.PeakMiB), fmt.Sprintf("%.0f MiB", r.FirstMiB)
+			default:
 				half = fmt.Sprintf("%.2f ×", r.P50Ratio)
 				ours = fmt.Sprintf("%.0f/s, p50 %.1f ms", r.RaftboardOps, r.RaftboardP50)
 				theirs = fmt.Sprintf("%.0f/s, p50 %.1f ms", r.PeerOps, r.PeerP50)
 			}
+		}
+		if r.Baseline != "" {
+			theirs = "not etcd but raftboard's " + r.Baseline + ": " + theirs
 		}
 		fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s |\n", r.Workload, r.Callers, ratio, spread, half, ours, theirs, rounds)
 	}

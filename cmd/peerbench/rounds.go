@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +51,7 @@ type outcome struct {
 	sample *bench.Sample
 	writes *bench.Sample // of a fan-out: the writes behind its events
 	gap    time.Duration // of a failover, or a restart
+	mib    float64       // of event streams
 }
 
 func (r *runner) result(workload string, callers int) *result {
@@ -94,6 +96,9 @@ func (r *runner) run(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := r.faces(ctx, round); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -122,7 +127,7 @@ func (r *runner) turns(ctx context.Context, round int, to *result, measure func(
 			to.dropped++
 			return nil
 		case err != nil:
-			to.failures = append(to.failures, fmt.Sprintf("%s: %v", [2]string{"raftboard", "etcd"}[side], err))
+			to.failures = append(to.failures, fmt.Sprintf("%s: %v", [2]string{"raftboard", cmp.Or(baseline(to.workload), "etcd")}[side], err))
 			return nil
 		}
 	}

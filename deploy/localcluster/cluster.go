@@ -176,6 +176,15 @@ func (c *Cluster) leader(ctx context.Context) (*Node, uint64) {
 	return nil, 0
 }
 
+// Leader waits until a node leads, and returns it.
+func (c *Cluster) Leader(ctx context.Context) (leader *Node, err error) {
+	err = c.Await(ctx, electWithin, "no leader was found", func() bool {
+		leader, _ = c.leader(ctx)
+		return leader != nil
+	})
+	return leader, err
+}
+
 // KillLeader kills whoever leads now, waits for the next leader, and returns the one that was killed.
 func (c *Cluster) KillLeader(ctx context.Context) (*Node, error) {
 	var victim *Node

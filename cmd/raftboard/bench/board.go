@@ -144,3 +144,6 @@ func Kind(err error) string {
 	}
 	return err.Error()
 }
+
+// Name is the name of the board.
+func (b *Board) Name() string { return b.name }
