@@ -26,6 +26,11 @@ func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
 				Hint:    "call the node from a program, without an Origin header"}
 		}
 	}
+	// A page that loads a URL as an image or a script sends no Origin. A person may still follow a link.
+	if site := r.Header.Get("Sec-Fetch-Site"); (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document" {
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Sec-Fetch-Site",
+			Message: "other web pages may not load anything from this node", Hint: "open the address directly"}
+	}
 	return nil
 }
 
