@@ -2,6 +2,10 @@ package jsonform
 
 import (
 	"context"
+	"errors"
+	"math"
+
+	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
 	wirepb "raftboard/transport/pb"
@@ -13,6 +17,14 @@ const AuditFile = "blackboard-audit.jsonl"
 // PhaseDocument reads all phases and conflicts at one revision. It passes the last page of conflicts to lastPage,
 // because that page says whether older ones are gone.
 func PhaseDocument(ctx context.Context, b *client.Board, opts client.ReadOptions, lastPage func(*wirepb.ConflictsAnswer)) (o Object, rev uint64, err error) {
+	return PhaseDocumentWithin(ctx, b, opts, math.MaxInt, lastPage)
+}
+
+// ErrDocumentTooLarge says that the phases and conflicts exceed the bound of PhaseDocumentWithin.
+var ErrDocumentTooLarge = errors.New("the phases and conflicts are too large for one document")
+
+// PhaseDocumentWithin is PhaseDocument that gives up after it has read maxBytes.
+func PhaseDocumentWithin(ctx context.Context, b *client.Board, opts client.ReadOptions, maxBytes int, lastPage func(*wirepb.ConflictsAnswer)) (o Object, rev uint64, err error) {
 	about, _, err := b.Describe(ctx, client.ReadOptions{Consistency: opts.Consistency, AtLeast: opts.AtLeast, Loop: opts.Loop})
 	if err != nil {
 		return nil, 0, err
@@ -22,6 +34,9 @@ func PhaseDocument(ctx context.Context, b *client.Board, opts client.ReadOptions
 		got, at, err := b.PhasesWithData(ctx, after, 1000, opts)
 		if err != nil {
 			return nil, 0, err
+		}
+		if maxBytes -= proto.Size(got); maxBytes < 0 {
+			return nil, 0, ErrDocumentTooLarge
 		}
 		for _, row := range got.GetPhases() {
 			phases.Add(row.GetPhase().GetId(), documentPhase(row))
@@ -35,6 +50,9 @@ func PhaseDocument(ctx context.Context, b *client.Board, opts client.ReadOptions
 		got, _, err := b.PhaseConflicts(ctx, &wirepb.ConflictsQuery{Decided: true, Limit: 200, After: after}, opts)
 		if err != nil {
 			return nil, 0, err
+		}
+		if maxBytes -= proto.Size(got); maxBytes < 0 {
+			return nil, 0, ErrDocumentTooLarge
 		}
 		for _, c := range got.GetConflicts() {
 			conflicts = append(conflicts, conflictObject(c))

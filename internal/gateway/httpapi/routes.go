@@ -19,6 +19,9 @@ func (a *api) groups() []group {
 		overviewRoutes(),
 		fileRoutes(),
 		toolRoutes(),
+		phaseRoutes(), phaseConflictRoutes(), phaseHistoryRoutes(),
+		transcriptRoutes(), deltaRoutes(), digestRoutes(), decisionRoutes(),
+		memberRoutes(), provenanceRoutes(), boardAdminRoutes(), clusterRoutes(), tokenRoutes(),
 	}
 }
 

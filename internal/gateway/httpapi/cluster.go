@@ -1,0 +1,32 @@
+package httpapi
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func clusterRoutes() group {
+	return group{name: "cluster", about: "The nodes and their health.", routes: []route{
+		{method: "GET", path: "/v1/cluster", id: "getCluster", summary: "Show the leader, the nodes and any warnings",
+			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
+				level:int level_held_by:[string] nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]`},
+	}, shapes: shapes{
+		"Leader":     "node_id name grpc_addr",
+		"Leadership": "term:int node_id time:time resumed:bool",
+		"Node": `name id role suffrage ready:bool grpc_addr raft_addr version term:int applied:int commit:int first_log:int last_log:int
+			snapshot_index:int last_contact_ms:int state_bytes:int log_bytes:int disk_free_bytes:int oldest_log_ms:int last_restore_ms:int
+			slowest_store_ms:int snapshots_sent:int uptime_ms:int watchers:int sessions:int admission_refused:int digest? digest_index?:int
+			note? max_level?:int`,
+	}}
+}
+
+func getCluster(q *request, in *struct {
+	Local bool `query:"local" doc:"Show only what this node knows, without asking the others."`
+}) (jsonform.Object, error) {
+	status, err := q.caller.Client.Cluster().Status(q.ctx, in.Local)
+	slices.SortFunc(status.GetNodes(), func(x, y *wirepb.NodeState) int { return strings.Compare(x.GetName(), y.GetName()) })
+	return jsonform.Status(status), err
+}

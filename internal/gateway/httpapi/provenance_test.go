@@ -1,0 +1,24 @@
+package httpapi_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestAWrongFindingIsTracedToItsReaders(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		first := c.call(200, "POST /append/facts/a", "1").text("rev")
+		c.call(200, "POST /append/facts/b?cite=facts/a@1", "2")
+		c.call(200, "GET /keys/facts/a", "", "Raftboard-As: bob")
+		time.Sleep(3 * time.Second) // receipts follow their reads
+		synctest.Wait()
+		c.call(200, "POST /invalidate", `{"ref":"facts/a@1","reason":"wrong host"}`)
+		c.call(200, "GET /readers?ref=facts/a@1", "").want(`{"readers":[{"principal":"bob"}]}`)
+		c.call(200, "GET /trace?ref=facts/b", "").want(`{"record":{"rests_on_invalidated":["kv:facts/a@1"]},"rows":[{"invalidated":{"reason":"wrong host"}}]}`)
+		c.call(404, "GET /trace?ref=facts/none", "")
+		c.call(200, "GET /diff?from_rev="+first, "").want(`{"keys":[{"key":"facts/b","after":{"value":2}}]}`)
+		c.call(200, "GET /diff?limit=1", "").want(`{"keys":[{"key":"facts/a"}],"next":"facts/a"}`)
+		c.call(200, "GET /why/facts/a", "").want(`{"key":"facts/a"}`)
+	})
+}
