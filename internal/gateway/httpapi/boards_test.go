@@ -28,7 +28,7 @@ func TestABoardLivesFromCreationToDeletion(t *testing.T) {
 		c.call(200, "POST /v1/boards", `{"board":"apollo"}`)
 		c.call(200, "POST /v1/boards/apollo/append/facts/a", "1")
 		old.call(410, "DELETE /v1/boards/apollo", "")
-		c.call(200, "GET /v1/boards", "").want(`{"boards":[{"board":"apollo"},{"board":"copy"},{"board":"default"}]}`)
+		c.call(200, "GET /v1/boards", "").want(`{"boards":[{"board":"default"},{"board":"apollo"},{"board":"copy"}]}`)
 		for node := range 3 {
 			c.at(node).call(200, "GET /v1/cluster", "").want(`{"voters":3,"leader":{},"nodes":[{"name":"n1"},{"name":"n2"},{"name":"n3"}]}`)
 		}

@@ -17,7 +17,8 @@ func memberRoutes() group {
 			handler: handle(endMember), answer: "Result"},
 	}, shapes: shapes{
 		"Member": `member state delivery sent:int delivered:int read:int notified:int waits:int wait_ms:int idle_ms:int
-			refusals:[RefusalCount] notify_unwired:bool tools_unwired:bool status? started_at?:time ended_at?:time`,
+			refusals:[RefusalCount] notify_unwired:bool tools_unwired:bool status? started_at?:time ended_at?:time
+			gone?:bool last_seen_at?:time`,
 		"RefusalCount": "reason count:int",
 	}}
 }

@@ -38,6 +38,16 @@ func TestAPhaseLockFollowsItsAgentAcrossNodes(t *testing.T) {
 	})
 }
 
+func TestAPhaseLockOutlastsTheTTLOfItsLoop(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /phases", twoPhases)
+		loop := c.call(200, "POST /loops", `{"ttl_ms":5000}`).text("loop")
+		c.call(200, "POST /phases/research/lock?loop="+loop, `{"ttl_ms":60000}`)
+		time.Sleep(40 * time.Second)
+		c.call(200, "POST /phases/research/write?loop="+loop, `{"patch":{"a":1},"version_read":0,"generation":1}`)
+	})
+}
+
 func TestAPhaseReadWaitsForItsCompletion(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")

@@ -59,8 +59,8 @@ func createToken(q *request, in *struct {
 	if errors.Is(err, client.ErrRequestIDReused) {
 		// Each attempt draws a new secret, and the cluster keeps only a hash of the first.
 		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_REQUEST_ID_REUSED,
-			Message: "this Idempotency-Key was used before, and a token cannot be shown twice",
-			Hint:    "if its answer was lost, find the credential with GET /v1/tokens, revoke it, and ask again with a new key"})
+			Message: "this Idempotency-Key was used before, and a token cannot be shown twice; " +
+				"if its answer was lost, find the credential with GET /v1/tokens and revoke it"})
 	}
 	q.w.Header().Set("Cache-Control", "no-store")
 	return jsonform.Token(id, in.Principal, token), err

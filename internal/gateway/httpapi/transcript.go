@@ -53,22 +53,32 @@ type fencedText struct {
 }
 
 func postMessage(q *request, in *struct {
-	Content string         `json:"content" doc:"At most 64 KiB of text. Only an event may have none."`
-	To      uint64         `json:"to" doc:"The number of the message that this one answers."`
-	Desk    string         `json:"desk" doc:"The default is General."`
-	Label   string         `json:"label" doc:"A display name, shown beside your own."`
-	Person  bool           `json:"person" doc:"A person wrote it, so it does not count in the standings."`
-	Cites   []string       `json:"cites" doc:"The records that it rests on, such as facts/a@3 or msg:17."`
-	Kind    string         `json:"kind" enum:"chat event" doc:"An event needs parts, and only a raw read shows it."`
-	Parts   []jsonform.Raw `json:"parts" doc:"JSON documents that go with the message."`
+	Content  string         `json:"content" doc:"At most 64 KiB of text. Only an event may have none."`
+	To       uint64         `json:"to" doc:"The number of the message that this one answers."`
+	Desk     string         `json:"desk" doc:"The default is General."`
+	Label    string         `json:"label" doc:"A display name, shown beside your own."`
+	Person   bool           `json:"person" doc:"A person wrote it, so it does not count in the standings."`
+	Cites    []string       `json:"cites" doc:"The records that it rests on, such as facts/a@3 or msg:17."`
+	Kind     string         `json:"kind" enum:"chat event" doc:"An event needs parts, and only a raw read shows it."`
+	Parts    []jsonform.Raw `json:"parts" doc:"JSON documents that go with the message."`
+	Mentions []struct {
+		Offset uint64 `json:"offset" required:"true" doc:"Where its @ stands in the content, in bytes."`
+		Text   string `json:"text" required:"true" doc:"As it is written there, such as @bob."`
+	} `json:"mentions" doc:"The mentions that count. By default all do, or none if the message has parts."`
 	inLoop
 }) (jsonform.Object, error) {
 	op := jsonform.Answering(&boardpb.Post{Content: in.Content, Desk: in.Desk, Label: in.Label, Person: in.Person, Cites: in.Cites}, in.To)
 	if in.Kind == "event" {
 		op.Kind = boardpb.MessageKind_MESSAGE_KIND_EVENT
 	}
+	if len(in.Parts) > 0 || in.Mentions != nil {
+		op.Sidecar = &boardpb.Sidecar{}
+	}
 	for _, part := range in.Parts {
-		op.Sidecar = &boardpb.Sidecar{Parts: append(op.Sidecar.GetParts(), part)}
+		op.Sidecar.Parts = append(op.Sidecar.Parts, part)
+	}
+	for _, m := range in.Mentions {
+		op.Sidecar.Mentions = append(op.Sidecar.Mentions, &boardpb.Mention{Offset: m.Offset, Text: m.Text})
 	}
 	return written(q.do(in.inLoop, &boardpb.Command{Op: &boardpb.Command_Post{Post: op}}))
 }

@@ -13,7 +13,7 @@ func TestMessagesFormThreadsAndCarryADecision(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
 		ann.call(200, "POST /transcript", `{"content":"!evidence #cache reads are slow","label":"Ann"}`).want(`{"key":"msg:1","version":1}`)
-		ann.call(200, "POST /transcript", `{"content":"!propose #cache ^1 add one, @bob","parts":[{"n":1.10},{"n":2}]}`)
+		ann.call(200, "POST /transcript", `{"content":"!propose #cache ^1 add one, @bob","mentions":[{"offset":28,"text":"@bob"}],"parts":[{"n":1.10},{"n":2}]}`)
 		bob.call(200, "POST /transcript", `{"content":"!support #cache >2 ^1 yes","to":2,"cites":["msg:1"]}`)
 		bob.call(200, "POST /transcript", `{"kind":"event","parts":[{"tool":"ls"}],"desk":"ops"}`)
 		bob.call(400, "POST /transcript", "").want(`{"field":"content"}`)
