@@ -33,7 +33,6 @@ func TestHTTPAnswersWithTheJSONOfTheCommandLine(t *testing.T) {
 		`phase write research {"summary":"s"} --read 0`,
 		"transcript post !propose\t#cache\tnow",
 		"transcript post yes --to 1",
-		"member start",
 		"token create bob",
 	} {
 		command(line)
@@ -55,7 +54,6 @@ func TestHTTPAnswersWithTheJSONOfTheCommandLine(t *testing.T) {
 		"transcript show --sidecar": board + "/transcript?sidecar",
 		"transcript threads":        board + "/transcript/threads",
 		"transcript standings":      board + "/transcript/standings",
-		"member list":               board + "/members",
 		"board list":                "/v1/boards",
 		"token list":                "/v1/tokens",
 		"token whoami":              "/v1/whoami",

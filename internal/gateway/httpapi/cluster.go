@@ -15,7 +15,7 @@ func clusterRoutes() group {
 				level:int level_held_by:[string] nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]`},
 	}, shapes: shapes{
 		"Leader":     "node_id name grpc_addr",
-		"Leadership": "term:int node_id time:time resumed:bool",
+		"Leadership": "term:int node_id time resumed:bool",
 		"Node": `name id role suffrage ready:bool grpc_addr raft_addr version term:int applied:int commit:int first_log:int last_log:int
 			snapshot_index:int last_contact_ms:int state_bytes:int log_bytes:int disk_free_bytes:int oldest_log_ms:int last_restore_ms:int
 			slowest_store_ms:int snapshots_sent:int uptime_ms:int watchers:int sessions:int admission_refused:int digest? digest_index?:int
