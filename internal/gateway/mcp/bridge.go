@@ -69,7 +69,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackWithin)
 	defer cancel()
 	if failed := s.keeper.giveBack(ctx); failed != nil {
-		err = errors.Join(err, fmt.Errorf("any leases that the agent still holds will run out by themselves: %w", failed))
+		err = errors.Join(err, fmt.Errorf("any leases that the agent still holds will run out by themselves: %v", failed))
 	}
 	return err
 }

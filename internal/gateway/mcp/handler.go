@@ -43,12 +43,27 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem.Write(w, refused.Result)
 		return
 	}
-	ctx := r.Context()
-	if r.Header.Get("Mcp-Method") != "subscriptions/listen" {
-		// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
-		ctx = context.WithoutCancel(ctx)
+	// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
+	h.server(set).ServeHTTP(&answerWriter{ResponseWriter: w}, r.WithContext(s.in(context.WithoutCancel(r.Context()))))
+}
+
+// answerWriter flushes only keepalives, which are comments. The server sends no progress, so an event
+// ends its stream, and the whole answer can leave in one write instead of two.
+type answerWriter struct {
+	http.ResponseWriter
+	comment bool
+}
+
+func (w *answerWriter) Write(p []byte) (int, error) {
+	w.comment = len(p) > 0 && p[0] == ':'
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *answerWriter) FlushError() error {
+	if !w.comment {
+		return nil
 	}
-	h.server(set).ServeHTTP(w, r.WithContext(s.in(ctx)))
+	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
 // boardName is a constant: what may stand in the instructions. The board checks the name more closely.

@@ -139,6 +139,7 @@ func TestAnyNodeServesTheNextCallOrARetry(t *testing.T) {
 
 func TestAWaitSendsKeepalivesAndEndsWithItsCallerOrNode(t *testing.T) {
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		c.HTTP.Transport.(*http.Transport).ResponseHeaderTimeout = 35 * time.Second
 		wait := func(ctx context.Context) string {
 			return post(ctx, c, c.URL(0)+"/mcp", "", "bb_claim", `{"next":"claims/*","wait":45}`)
 		}

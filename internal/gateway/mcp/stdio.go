@@ -126,7 +126,7 @@ func (s *stdio) track(message jsonrpc.Message) {
 	switch {
 	case !is:
 	case request.IsCall():
-		s.pending.Store(request.ID, request.Method)
+		s.pending.Store(request.ID, true)
 	case request.Method == "notifications/cancelled" && json.Unmarshal(request.Params, &cancelled) == nil:
 		if id, err := jsonrpc.MakeID(cancelled.RequestID); err == nil {
 			s.pending.Delete(id)
@@ -135,10 +135,8 @@ func (s *stdio) track(message jsonrpc.Message) {
 }
 
 func (s *stdio) owesAnswer() bool {
-	for _, method := range s.pending.Range {
-		if method != "subscriptions/listen" { // it lasts as long as the connection
-			return true
-		}
+	for range s.pending.Range {
+		return true
 	}
 	return false
 }
