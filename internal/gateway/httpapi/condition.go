@@ -87,13 +87,21 @@ func (in conditional) parse() (condition, error) {
 	return condition{stamp: stamp{number: version}, source: "if_version"}, nil
 }
 
-// explain gives a write that failed on its condition the status and the hint that fit the request.
+// explain gives a refused PUT or DELETE the status and the hint that fit the request.
 func (c condition) explain(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
-	if !ok || c.source == "if_version" {
+	if !ok {
 		return err
 	}
 	switch res := refused.Result; {
+	case res.Code == boardpb.Code_CODE_WRONG_MODE && res.Field == "append":
+		res.Hint = "add an item with POST /append/" + res.Key
+		return err
+	case res.Code == boardpb.Code_CODE_NO_LEASE:
+		res.Hint = "claim it with POST /claims, and add ?lease= with the handle that you get"
+		return err
+	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && c.source == "if_version":
+		return err
 	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && (res.Version == 0 || res.Field == "deleted"):
 		res.Hint = "create the key with PUT and the header If-None-Match: *"
 	case res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:

@@ -21,7 +21,7 @@ func eventRoutes() group {
 		{method: "GET", path: onBoard + "/wait", id: "waitForChange", summary: "Wait for the next change",
 			handler: handle(waitForChange), answer: "EventPage"},
 	}, shapes: shapes{
-		"EventPage": "outcome rev:int events:[FeedEvent] cursor has_more:bool",
+		"EventPage": "outcome rev:int events:[FeedEvent] cursor has_more:bool unmatched?:[string]",
 		"FeedEvent": "...Event value?:any value_gone?:bool",
 	}}
 }
@@ -105,7 +105,9 @@ func (in *feedInput) answerPage(f *feed, waitByDefault time.Duration) (jsonform.
 	// rev is the last complete revision, so a caller that passes it as after_rev misses nothing.
 	rev := f.cursor.nextRev() - 1
 	f.q.shown = stamp{f.cursor.incarnation, rev}
-	return jsonform.Obj("outcome", outcome, "rev", rev, "events", events, "cursor", f.cursor.String(), "has_more", more), nil
+	page := jsonform.Obj("outcome", outcome, "rev", rev, "events", events, "cursor", f.cursor.String(), "has_more", more)
+	page.AddSet("unmatched", f.unmatched)
+	return page, nil
 }
 
 type getEventsInput struct {

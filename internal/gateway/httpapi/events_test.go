@@ -155,6 +155,7 @@ func TestLongPollsEndWithAChangeOrATimeout(t *testing.T) {
 		time.Sleep(time.Second)
 		head := c.call(200, "PUT /keys/draft?if_version=1", "2").text("rev")
 		polls.Wait()
+		c.call(200, "GET /wait?pattern=typo/*&wait_ms=0", "").want(`{"unmatched":["typo/*"]}`)
 		quiet.want(`{"outcome":"timeout","events":[],"rev":` + head + `}`)
 		c.call(200, "GET /keys/draft?after_rev="+head, "").want(`{"outcome":"timeout","value":2}`)
 	})

@@ -27,6 +27,8 @@ type feed struct {
 	filter *wirepb.WatchRequest // without board, incarnation and start
 	stale  bool
 	cursor eventCursor
+
+	unmatched []string // the patterns that no namespace can match, which are usually typing mistakes
 }
 
 func (f *feed) request() *wirepb.WatchRequest {
@@ -89,7 +91,7 @@ func (f *feed) catchUp(field string) error {
 // advance moves the cursor through a message, and calls each when it stands behind a new event.
 func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*wirepb.WatchEvent) error) error {
 	if opened := m.GetOpened(); opened != nil {
-		f.cursor.incarnation = opened.Incarnation
+		f.cursor.incarnation, f.unmatched = opened.Incarnation, opened.Unmatched
 	}
 	events := m.GetEvents().GetEvents()
 	upTo := max(m.GetBookmark().GetRev(), m.GetSnapshotEnd().GetRev())

@@ -84,7 +84,7 @@ func (q *request) observed(seen *client.Observation, refused bool) (jsonform.Obj
 	if code != boardpb.Code_CODE_UNSPECIFIED {
 		answer.Add("code", seen.Outcome)
 	}
-	q.describeBoard()
+	q.setHeaders()
 	problem.WriteMembers(q.w, problem.Status(&boardpb.Result{Code: code}), answer)
 	return nil, errAnswered
 }

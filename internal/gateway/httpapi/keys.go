@@ -71,7 +71,7 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 		return nil, statusError{refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: in.Key, Version: current.number,
 			Message: "the key is not at the version that If-Match names", Hint: "read it without If-Match"}), http.StatusPreconditionFailed}
 	case cached && (in.Raw || got.Lease == nil && got.Mark == nil): // leases and marks change without a new version
-		q.describeBoard()
+		q.setHeaders()
 		q.w.WriteHeader(http.StatusNotModified)
 		return nil, errAnswered
 	case in.Raw:

@@ -164,6 +164,8 @@ func TestARetryOnAnotherNodeGetsTheFirstAnswer(t *testing.T) {
 		for i, request := range [][2]string{
 			{"PUT /keys/draft", "1"}, {"DELETE /keys/draft?if_version=1", ""}, {"POST /append/facts/a", "1"},
 			{"POST /txn", `{"ops":[{"claim":{"key":"claims/a"}}]}`},
+			{"POST /memory", `{"command":"append","path":"/shared_memory/log","text":"a"}`},
+			{"POST /tools/bb_append", `{"key":"facts/b","content":"a","summary":"a"}`},
 		} {
 			c := c.with(fmt.Sprint("Idempotency-Key: k", i))
 			first := c.call(200, request[0], request[1]).wantHeader("Idempotent-Replayed", "")

@@ -14,7 +14,7 @@ func overviewRoutes() group {
 		{method: "GET", path: onBoard + "/view", id: "getView", summary: "Read what others wrote, as fenced text within a budget",
 			handler: handle(getView), answer: "rev:int text tokens:int shown:[string] not_shown:int missing_pins:int"},
 		{method: "GET", path: onBoard + "/schema", id: "getSchema", summary: "List the namespaces: who may write what, and how",
-			handler: handle(getSchema), answer: "{any}"},
+			handler: handle(getSchema), answer: "Settings"},
 		{method: "GET", path: onBoard + "/stats", id: "getStats", summary: "Read the board's counters",
 			handler: handle(getStats), answer: "Stats"},
 		{method: "GET", path: onBoard + "/prompt", id: "getPrompt", summary: "Get the instructions for an agent",

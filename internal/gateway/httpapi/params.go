@@ -74,17 +74,6 @@ func (q *request) withLoop(in inLoop, use func(*client.Loop) error) error {
 	return q.loops.With(q.r.Context(), q.who(in), use)
 }
 
-// loop is withLoop for a handler that cannot run twice. An agent's name costs it a commit.
-func (q *request) loop(in inLoop) (*client.Loop, error) {
-	switch {
-	case in.Loop != "":
-		return q.board.AttachLoop(in.Loop), nil
-	case q.caller.Agent != "":
-		return lease.AgentLoop(q.r.Context(), q.board, q.caller.Agent)
-	}
-	return nil, needsLoop()
-}
-
 // do sends one command, within the request's loop if it names one.
 func (q *request) do(in inLoop, cmd *boardpb.Command) (*boardpb.Result, error) {
 	if !q.hasLoop(in) {

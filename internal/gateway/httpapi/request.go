@@ -106,8 +106,8 @@ func (q *request) singleHeader(name string) (string, error) {
 	}
 }
 
-// describeBoard sets the headers that say which state of the board the answer shows.
-func (q *request) describeBoard() {
+// setHeaders says which state of the board the answer shows, and whether it is a replay.
+func (q *request) setHeaders() {
 	if q.replay.Happened() {
 		q.w.Header().Set(headerReplayed, "true")
 	}
@@ -122,7 +122,7 @@ func (q *request) describeBoard() {
 
 // send writes a 200.
 func (q *request) send(contentType string, body []byte) {
-	q.describeBoard()
+	q.setHeaders()
 	q.w.Header().Set("Content-Type", contentType)
 	q.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	_, _ = q.w.Write(body) // a caller that has left cannot be told
@@ -138,7 +138,7 @@ func (e statusError) Unwrap() error { return e.error }
 
 func (q *request) sendProblem(err error) {
 	res := resultOf(err)
-	q.describeBoard()
+	q.setHeaders()
 	if res.GetReplayed() {
 		q.w.Header().Set(headerReplayed, "true")
 	}

@@ -43,6 +43,8 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 			{400, "GET /keys?prefix=a&pattern=b", "", `{"field":"prefix"}`},
 			{400, "GET /keys?cursor=draft", "", `{"field":"cursor"}`},
 			{400, "GET /keys", `{"limit":1}`, `{"field":"limit","hint":"~URL"}`},
+			{400, "GET /keys?loop=a", "", `{"hint":"~prefix"}`},
+			{409, "PUT /keys/facts/a", "1", `{"hint":"~POST /append/facts/a"}`},
 			{400, "GET /view", "", `{"field":"pattern"}`},
 			{400, "GET /prompt?face=other", "", `{"hint":"~mcp"}`},
 			{400, "GET /events?kind=sett", "", `{"field":"kind"}`},

@@ -92,7 +92,9 @@ func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapsho
 	}
 	err := s.advance(ctx, m, func(e *wirepb.WatchEvent) error { return s.write("", s.cursor.String(), s.object(e)) })
 	if err == nil && m.GetEvents() == nil && (m.GetOpened() == nil || !snapshot) {
-		err = s.write("bookmark", s.cursor.String(), jsonform.Obj("rev", s.cursor.nextRev()-1))
+		bookmark := jsonform.Obj("rev", s.cursor.nextRev()-1)
+		bookmark.AddSet("unmatched", s.unmatched)
+		err = s.write("bookmark", s.cursor.String(), bookmark)
 	}
 	return cmp.Or(err, http.NewResponseController(s.q.w).Flush())
 }

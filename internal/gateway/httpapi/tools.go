@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 
+	"raftboard/client"
 	"raftboard/internal/gateway/toolset"
 	"raftboard/internal/jsonform"
 )
@@ -45,6 +47,9 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	agent.Renew = true // a model cannot send heartbeats
 	seen, err := t.catalog.Call(q.ctx, agent, in.Name, in.Input)
+	if errors.Is(err, client.ErrNeedsLoop) {
+		return nil, needsLoop()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -60,7 +60,7 @@ func hint(r *boardpb.Result) string {
 		return "a write may have been applied: repeat it on any node with the same Idempotency-Key; if it had none, read before you repeat it"
 	case r.Code == boardpb.Code_CODE_REQUEST_ID_REUSED:
 		return "send a new Idempotency-Key with each new request, and the same one only with an exact repeat"
-	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "loop":
+	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "loop" && r.Hint == "":
 		return "send the header Raftboard-Agent with your name, or name a loop from POST /loops"
 	}
 	return routesOfCommands.Replace(r.Hint)
