@@ -29,6 +29,17 @@ func markGone(x *state.Txn, l *boardpb.Loop, timedOut bool) {
 	x.PutMember(m)
 }
 
+// markAllGone is markGone for a restore, which ends every loop and every wait.
+func markAllGone(x *state.Txn) {
+	x.Members(func(m *boardpb.Member) {
+		if m.State == boardpb.MemberState_MEMBER_STATE_RUNNING && x.AtLevel(state.Level2) {
+			m = state.CloneMember(m)
+			m.Gone = true
+			x.PutMember(m)
+		}
+	})
+}
+
 // markPresent undoes markGone when a loop of the member becomes active.
 func markPresent(x *state.Txn, name string) {
 	if m := x.Member(name); m.GetGone() {

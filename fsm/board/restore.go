@@ -105,6 +105,7 @@ func endAll(x *state.Txn) {
 	for _, id := range loops {
 		x.PutLoop(endedLoop(x, x.Loop(id), "restored"))
 	}
+	markAllGone(x)
 	CountIdle(x)
 }
 
