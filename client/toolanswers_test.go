@@ -166,3 +166,22 @@ func TestReadPagesThroughTinyItemsWithLongLabels(t *testing.T) {
 		}
 	})
 }
+
+func TestTheCallsInThePromptWork(t *testing.T) {
+	withToolUsers(t, func(t *testing.T, ann, _ toolUser) {
+		_, res, err := ann.loop.Claim(t.Context(), "claims/a", client.ClaimOptions{})
+		ok(t, "claim", res, err)
+		prompt, err := ann.board.Prompt(t.Context())
+		calls := regexp.MustCompile("`(\\w+) ([^`]+)`").FindAllStringSubmatch(prompt, -1)
+		if err != nil || len(calls) < 6 {
+			t.Fatalf("%s, %v", prompt, err)
+		}
+		fill := strings.NewReplacer("YOU", "ann", "KEY", `"facts/a"`, "TEXT", `"words"`, "NEW_ITEM", `"claims/b"`, "ITEM", `"claims/a"`,
+			"PATH", `"/shared_memory/a"`, "LAST_READ_REV", "1")
+		for _, call := range calls {
+			if seen, err := ann.loop.UseTool(t.Context(), call[1], []byte(fill.Replace(call[2]))); err != nil || seen.Outcome != "ok" && seen.Outcome != "timeout" {
+				t.Errorf("%s: %+v, %v", call[0], seen, err)
+			}
+		}
+	})
+}

@@ -17,7 +17,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/fsm/view"
+	"raftboard/internal/gateway/toolset"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -218,7 +218,7 @@ func (a *app) schemaCommand() *cobra.Command {
 	var prompt, tools bool
 	c := leaf(verb{use: "schema", short: "The namespaces of the board: who may write what, and how",
 		long: "--tools prints what a host hands to a model: name, description and JSON Schema of each tool, as JSON. What the\n" +
-			"model then calls runs with raftboard tool, or with UseTool of the Go client.",
+			"model then calls runs with raftboard tool. UseTool of the Go client runs those of client.Tools.",
 		examples: [2]string{`raftboard schema --prompt`, `raftboard schema --tools`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
@@ -230,7 +230,7 @@ func (a *app) schemaCommand() *cobra.Command {
 			}
 			defer a.close()
 			if prompt {
-				return a.printPrompt(ctx, view.Schema)
+				return a.printPrompt(ctx, schemaPrompt)
 			}
 			b, err := a.board(ctx)
 			if err != nil {
@@ -259,11 +259,15 @@ func (a *app) printTools(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tools, err := b.Tools(ctx)
+	answer, err := a.describe(ctx, b)
+	if err != nil {
+		return err
+	}
+	tools, err := toolset.NewCatalog().Select("")
 	if err != nil {
 		return refused(err)
 	}
-	raw, err := json.MarshalIndent(tools, "", "  ")
+	raw, err := json.MarshalIndent(tools.OfferedBy(answer.GetHead().GetSettings()), "", "  ")
 	if err != nil {
 		return err
 	}

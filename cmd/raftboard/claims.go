@@ -136,7 +136,35 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	if f.watch && !a.out.Machine() && a.stdoutTerminal {
 		fmt.Fprint(a.stdout, "\x1b[H\x1b[2J") // a screen of its own each second
 	}
+	if !a.out.Machine() && !f.free && !f.parked && !f.done && !f.reclaimable {
+		defer a.mentionUnclaimed(ctx, b, pattern)
+	}
 	return a.out.Print(view)
+}
+
+// mentionUnclaimed keeps a table without claims from reading as a board without work. It is only a
+// remark, so it stays silent if a node cannot count, as those of feature level 1 may not.
+func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
+	answer, _, err := b.Queue(ctx, cmp.Or(pattern, "**"), a.reading())
+	n := answer.GetCounts()
+	if err != nil || n.GetReady()+n.GetDelayed()+n.GetBlocked() == 0 {
+		return
+	}
+	a.warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
+}
+
+// partialNote names the newest partial work on an unfinished item, or is "".
+func partialNote(l *boardpb.Lease) string {
+	refs, omitted := l.GetPartialRefs(), l.GetPartialOmitted()
+	for _, p := range l.GetPrevious() {
+		if len(refs) == 0 {
+			refs, omitted = p.GetPartialRefs(), p.GetPartialOmitted()
+		}
+	}
+	if len(refs) == 0 || l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE {
+		return ""
+	}
+	return "partial work: " + board.SomeOf(refs[:1], uint64(len(refs))+uint64(omitted))
 }
 
 // claimRow is a lease as people see it. Red says what the word says.
@@ -179,6 +207,9 @@ func claimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	}
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
+	}
+	if partial := partialNote(l); partial != "" {
+		note = strings.TrimPrefix(note+"; "+partial, "; ")
 	}
 	ageText := ""
 	if age > 0 || word.Text == "held" {

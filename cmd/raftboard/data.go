@@ -27,14 +27,14 @@ type leaseFlags struct {
 }
 
 func (l *leaseFlags) declare(fs *pflag.FlagSet) {
-	fs.Uint64Var(&l.generation, "gen", 0, "generation of your lease of KEY (default: that of run, if KEY is its key)")
+	fs.Uint64Var(&l.generation, "gen", 0, "generation of your lease of KEY (default: that of run, if KEY is its key, or else that of --loop)")
 }
 
 // declareClaim adds the flags of partial work.
 func (l *leaseFlags) declareClaim(fs *pflag.FlagSet) {
 	l.declare(fs)
 	fs.StringVar(&l.claim, "for-claim", "", "this is partial work under your claim of that key")
-	fs.Uint64Var(&l.claimGen, "for-claim-gen", 0, "generation of that claim")
+	fs.Uint64Var(&l.claimGen, "for-claim-gen", 0, "generation of that claim (default: as for --gen)")
 }
 
 // of gives the generation for a key: --gen, or what run handed to its child.
@@ -53,7 +53,8 @@ func (l *leaseFlags) forClaim() *boardpb.LeaseRef {
 	if l.claim == "" {
 		return nil
 	}
-	return &boardpb.LeaseRef{Key: l.claim, Generation: l.claimGen}
+	claim := leaseFlags{generation: l.claimGen}
+	return &boardpb.LeaseRef{Key: l.claim, Generation: claim.of(l.claim)}
 }
 
 // versionFlag is --if-version: absent, a number, or '*'.
@@ -94,7 +95,7 @@ func (a *app) setCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
+			return a.writeAsHolder(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
 				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.of(args[0]), Source: source,
 				ForClaim: lease.forClaim(), Cites: cites, Summary: summary}}})
 		}})
@@ -123,7 +124,7 @@ func (a *app) appendCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.write(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
+			return a.writeAsHolder(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
 				Value:      raw,
 				Generation: lease.of(args[0]), Source: source, ForClaim: lease.forClaim(), Cites: cites, Summary: summary,
 				Unique: unique}}})
@@ -145,13 +146,22 @@ func (a *app) deleteCommand() *cobra.Command {
 		examples: [2]string{`raftboard delete results/worker-1/old`, `raftboard delete draft --if-version 7`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			return a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
+			return a.writeAsHolder(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
 				IfVersion: version, Generation: lease.of(args[0])}}})
 		}})
 	lease.declare(c.Flags())
 	c.Flags().Uint64Var(&version, "if-version", 0, "the version you read (needed in shared namespaces)")
 	c.ValidArgsFunction = a.completeKeys
 	return c
+}
+
+// writeAsHolder is write under the leases of --loop.
+func (a *app) writeAsHolder(ctx context.Context, did string, cmd *boardpb.Command) error {
+	defer a.close()
+	if err := a.fillGenerations(ctx, cmd); err != nil {
+		return err
+	}
+	return a.write(ctx, did, cmd)
 }
 
 // write sends a change of one key and prints its answer.
@@ -166,6 +176,9 @@ func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error
 		return err
 	}
 	text := fmt.Sprintf("%s %s  version %d  rev %d", did, r.GetKey(), r.GetVersion(), r.GetRev())
+	if claim := forClaimOf(cmd); claim != nil && r.GetDuplicateOf() == "" {
+		text += "  partial work on " + claim.Key
+	}
 	if r.GetLate() {
 		text += "  late: its lease had ended"
 	}

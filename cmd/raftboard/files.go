@@ -60,6 +60,7 @@ func textual(raw []byte) error {
 }
 
 func (a *app) filesViewCommand() *cobra.Command {
+	var raw bool
 	c := leaf(verb{use: "view [PATH|ID[@VERSION]] [FIRST [LAST]]", short: "Show a file, or list a directory; without a path all files",
 		long: "What --loop was shown completely it has seen, and may replace, insert into, rename and delete. An earlier version is named\n" +
 			"by the file's id, as far as it is kept; who looks at one has not seen the file.",
@@ -67,6 +68,7 @@ func (a *app) filesViewCommand() *cobra.Command {
 			`raftboard files view f-3@2 1 20`},
 		args: cobra.MaximumNArgs(3),
 		run: func(ctx context.Context, args []string) error {
+			defer a.close()
 			op := &boardpb.FileView{Path: state.FilesRoot}
 			if len(args) > 0 {
 				op.Path = args[0]
@@ -82,16 +84,28 @@ func (a *app) filesViewCommand() *cobra.Command {
 				}
 			}
 			if strings.Contains(op.Path, "@") {
-				return a.earlierFile(ctx, op)
+				return a.earlierFile(ctx, op, raw)
 			}
-			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: op}})
+			r, err := a.apply(ctx, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: op}})
+			switch {
+			case err != nil:
+				return err
+			case !raw:
+				return a.printResult(r, r.GetFile().GetText())
+			case r.GetFile().GetDeleted(), r.GetValueGone(): // no output would pass for an empty file
+				message, _, _ := strings.Cut(r.GetFile().GetText(), "\n")
+				return refusal(boardpb.Code_CODE_NOT_FOUND, message, "raftboard files view lists the files there are")
+			case r.GetFile().GetPath() == "":
+				return exitcode.Usagef("leave --raw out to list its files", "%s is a directory, which has no text", op.Path)
+			}
+			return a.raw(r.GetValue(), false)
 		}})
+	c.Flags().BoolVar(&raw, "raw", false, "the text alone, byte for byte")
 	return c
 }
 
 // earlierFile prints a version of a file, which is a read and no operation on it.
-func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView) error {
-	defer a.close()
+func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView, raw bool) error {
 	id, _, _ := strings.Cut(op.Path, "@")
 	if _, is := state.ParseFileID(id); !is {
 		return exitcode.Usagef("raftboard files view lists the ids", "%q: a version is named by the id of its file, as f-3@2", op.Path)
@@ -108,6 +122,9 @@ func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView) error {
 	if err != nil {
 		return refused(err)
 	}
+	if raw {
+		return a.raw([]byte(c.GetContent()), false)
+	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: "file:" + id, Version: c.GetVersion(), Rev: read.Rev, Author: c.GetAuthor(),
 		AuthorWallMs: c.GetWallMs(), Value: []byte(c.GetContent()), File: &boardpb.FileAnswer{Lines: uint32(c.GetLines())}}
 	return a.printResult(r, c.GetText())
@@ -123,7 +140,7 @@ func lineNumber(text string) (int64, error) {
 
 func (a *app) filesCreateCommand() *cobra.Command {
 	var file string
-	c := leaf(verb{use: "create PATH TEXT|-", short: "Make a file, or replace one that --loop has seen as it is",
+	c := leaf(verb{use: "create PATH|ID TEXT|-", short: "Make a file, or replace one that --loop has seen as it is",
 		long: "If others changed it since, nothing is written: exit 4. Every text is taken as it is, but for line ends, which become \\n.",
 		examples: [2]string{`raftboard files create /shared_memory/plan.md "1. measure"`,
 			`raftboard files create /shared_memory/plan.md --file plan.md --loop $LOOP`},
@@ -141,7 +158,7 @@ func (a *app) filesCreateCommand() *cobra.Command {
 
 func (a *app) filesStrReplaceCommand() *cobra.Command {
 	var oldFile, newFile string
-	c := leaf(verb{use: "str-replace PATH OLD [NEW]", short: "Replace a text that the file has exactly once",
+	c := leaf(verb{use: "str-replace PATH|ID OLD [NEW]", short: "Replace a text that the file has exactly once",
 		long: "It needs no view: the place is found when the write commits. Without NEW the text is deleted.",
 		examples: [2]string{`raftboard files str-replace /shared_memory/plan.md "1. measure" "1. measured"`,
 			`raftboard files str-replace /shared_memory/plan.md --old-file old.txt --new-file new.txt`},
@@ -167,7 +184,7 @@ func (a *app) filesStrReplaceCommand() *cobra.Command {
 
 func (a *app) filesInsertCommand() *cobra.Command {
 	var file string
-	c := leaf(verb{use: "insert PATH LINE TEXT|-", short: "Put lines behind a line of a file that --loop has seen as it is",
+	c := leaf(verb{use: "insert PATH|ID LINE TEXT|-", short: "Put lines behind a line of a file that --loop has seen as it is",
 		examples: [2]string{`raftboard files insert /shared_memory/plan.md 0 "# Plan" --loop $LOOP`,
 			`date | raftboard files insert /shared_memory/plan.md 2 - --loop $LOOP`},
 		args: cobra.RangeArgs(2, 3),
@@ -189,7 +206,7 @@ func (a *app) filesInsertCommand() *cobra.Command {
 
 func (a *app) filesAppendCommand() *cobra.Command {
 	var file string
-	c := leaf(verb{use: "append PATH TEXT|-", short: "Add lines at the end of a file, or make it; it never conflicts",
+	c := leaf(verb{use: "append PATH|ID TEXT|-", short: "Add lines at the end of a file, or make it; it never conflicts",
 		examples: [2]string{`raftboard files append /shared_memory/log.txt "found it: port 8970"`,
 			`make test | raftboard files append /shared_memory/log.txt -`},
 		args: cobra.RangeArgs(1, 2),
@@ -205,7 +222,7 @@ func (a *app) filesAppendCommand() *cobra.Command {
 }
 
 func (a *app) filesDeleteCommand() *cobra.Command {
-	return leaf(verb{use: "delete PATH", short: "Delete a file, or a directory with its files, that --loop has seen as they are",
+	return leaf(verb{use: "delete PATH|ID", short: "Delete a file, or a directory with its files, that --loop has seen as they are",
 		examples: [2]string{`raftboard files delete /shared_memory/old.md --loop $LOOP`, `raftboard files delete /shared_memory/drafts --loop $LOOP`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -214,7 +231,7 @@ func (a *app) filesDeleteCommand() *cobra.Command {
 }
 
 func (a *app) filesRenameCommand() *cobra.Command {
-	return leaf(verb{use: "rename PATH NEWPATH", short: "Move a file or a directory to a path where nothing is",
+	return leaf(verb{use: "rename PATH|ID NEWPATH", short: "Move a file or a directory to a path where nothing is",
 		examples: [2]string{`raftboard files rename /shared_memory/a.md /shared_memory/b.md --loop $LOOP`,
 			`raftboard files rename /shared_memory/drafts /shared_memory/done --loop $LOOP`},
 		args: cobra.ExactArgs(2),

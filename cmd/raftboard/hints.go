@@ -62,7 +62,7 @@ func hintOf(r *boardpb.Result) string {
 		return fmt.Sprintf("raftboard why %s shows its state", key)
 	case boardpb.Code_CODE_NO_LEASE:
 		if r.GetYourGeneration() == 0 {
-			return fmt.Sprintf("name --gen and --loop as raftboard claim %s printed them; raftboard claims shows them again", key)
+			return fmt.Sprintf("name the --loop that raftboard claim %s printed; raftboard claims shows it again", key)
 		}
 		return fmt.Sprintf("raftboard why %s shows its state; unless it is done: raftboard claim %s", key, key)
 	case boardpb.Code_CODE_STALE_LEASE:
@@ -73,7 +73,7 @@ func hintOf(r *boardpb.Result) string {
 	case boardpb.Code_CODE_NOT_HOLDER:
 		return fmt.Sprintf("raftboard claims %s shows the loop that holds it: name it with --loop; or claim it with --takeover", key)
 	case boardpb.Code_CODE_LOOP_ENDED:
-		return "raftboard loop open, and claim again"
+		return "unset RAFTBOARD_LOOP, leave --loop out, and repeat the command; to go on working: raftboard loop open, and claim again"
 	case boardpb.Code_CODE_FORBIDDEN:
 		return forbiddenHint(r)
 	case boardpb.Code_CODE_BAD_ENCODING:
@@ -107,7 +107,7 @@ func hintOf(r *boardpb.Result) string {
 // conflict is about the version of a key.
 func conflictHint(r *boardpb.Result) string {
 	switch {
-	case r.FailedGuard != nil || r.FailedOp != nil || r.GetField() == board.FieldHook:
+	case r.FailedGuard != nil || r.FailedOp != nil || r.GetField() == board.FieldHook || r.GetField() == "once":
 		return ""
 	case r.GetField() == board.FieldToken:
 		return "raftboard transcript delta shows what is new to you since"
@@ -133,7 +133,7 @@ func notFoundHint(r *boardpb.Result) string {
 	kind, _, _ := strings.Cut(r.GetField(), " ")
 	switch {
 	case r.GetLoop() != "" && r.GetKey() == "":
-		return "raftboard loop open opens a loop; raftboard claims shows those that hold something"
+		return "raftboard loop open opens a loop; raftboard claims shows those that hold something; to do without one, unset RAFTBOARD_LOOP"
 	case kind == "board" || strings.HasPrefix(r.GetMessage(), "board "):
 		return "raftboard board list"
 	case kind == "node":
@@ -176,6 +176,8 @@ func fieldHint(r *boardpb.Result) string {
 		return "--from-rev is at most --to-rev, and that at most the newest rev, which it is when left out"
 	case "after_rev":
 		return "--after takes the rev of an earlier answer; without it only what comes from now on counts"
+	case "for_claim":
+		return "--for-claim takes an item that --loop has claimed; without that loop, add --for-claim-gen"
 	case "generation":
 		return "--gen takes the generation that claim printed; raftboard claims shows it"
 	}

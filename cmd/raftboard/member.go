@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -74,7 +75,8 @@ func (a *app) memberListCommand() *cobra.Command {
 // membersLong says what printMembers prints.
 const membersLong = "Of each member: writes of files it sent, and of these delivered, which were applied; files it read, notices it got, how long\n" +
 	"it waited and was idle, and what was refused. A guest was never said to work here (raftboard member start). notify_unwired: it\n" +
-	"goes on without asking for notices (raftboard files notice). tools_unwired: it never asked for its tools."
+	"goes on without asking for notices (raftboard files notice). tools_unwired: it never asked for its tools. A member is\n" +
+	"gone when its last loop has ended, and running again when it opens another."
 
 // printMembers is also what stats --members shows (SPEC SM-48).
 func (a *app) printMembers(ctx context.Context) error {
@@ -98,13 +100,16 @@ func (a *app) printMembers(ctx context.Context) error {
 		}
 		view.Table.Row(m.GetName(), jsonform.MemberState(m), num(m.GetSent()), num(m.GetDelivered()), num(m.GetRead()), num(m.GetNotices()),
 			render.Duration(m.GetWaitMs()), render.Duration(m.GetIdleMs()),
-			strings.Join(reasons, ", "), strings.Join(memberNotes(row), ", "))
+			strings.Join(reasons, ", "), strings.Join(memberNotes(row, read.Wall), ", "))
 	}
 	view.SetList(jsonform.Members(read.Rev, rows), "members")
 	return a.out.Print(view)
 }
 
-func memberNotes(row *wirepb.MemberRow) (notes []string) {
+func memberNotes(row *wirepb.MemberRow, now time.Time) (notes []string) {
+	if seen := row.GetLastSeenWallMs(); seen > 0 {
+		notes = append(notes, "last seen "+render.Duration(max(0, now.UnixMilli()-seen))+" ago")
+	}
 	if row.GetMember().GetPolls() {
 		notes = append(notes, "polls")
 	}

@@ -54,6 +54,9 @@ func (a *app) phaseDefineCommand() *cobra.Command {
 // phase sends a command on phases and prints its answer.
 func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error {
 	defer a.close()
+	if err := a.fillGenerations(ctx, cmd); err != nil {
+		return err
+	}
 	r, err := a.apply(ctx, cmd)
 	if err != nil {
 		return err
@@ -106,7 +109,7 @@ func (a *app) phaseRenewCommand() *cobra.Command {
 			op := &boardpb.PhaseRenew{Phase: args[0], Generation: gen, DurationMs: givenMs(c.Flags(), "ttl")}
 			return a.phaseInLoop(ctx, "renewed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseRenew{PhaseRenew: op}})
 		}})
-	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock")
+	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock (default: that of --loop)")
 	c.Flags().Duration("ttl", 0, "renew for this long (default: the lock's own duration)")
 	return c
 }
@@ -120,7 +123,7 @@ func (a *app) phaseUnlockCommand() *cobra.Command {
 			op := &boardpb.PhaseUnlock{Phase: args[0], Generation: gen}
 			return a.phaseInLoop(ctx, "unlocked "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseUnlock{PhaseUnlock: op}})
 		}})
-	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock")
+	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock (default: that of --loop)")
 	return c
 }
 

@@ -12,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/view"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -58,18 +59,34 @@ func (a *app) viewCommand() *cobra.Command {
 }
 
 func (a *app) agentPromptCommand() *cobra.Command {
-	return leaf(verb{use: "agent-prompt", short: "The board's namespaces and rules, as text for the prompt of an agent",
-		long:     "Prints what an agent needs to know before it uses the board. What it does not print is what others wrote.",
-		examples: [2]string{`raftboard agent-prompt -b apollo > prompt.txt`, `raftboard agent-prompt -o json`},
+	var name string
+	c := leaf(verb{use: "agent-prompt", short: "The calls, keys and rules that an agent needs to do a job, as text for its prompt",
+		long: "The text has at most 2,048 bytes, and says so if it leaves out keys. It holds nothing that an agent wrote, so it can be\n" +
+			"a part of a system prompt.",
+		examples: [2]string{`raftboard agent-prompt -b apollo > prompt.txt`, `raftboard agent-prompt --for tools -o json`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
 			defer a.close()
-			return a.printPrompt(ctx, view.AgentPrompt)
+			face, err := modeltext.ParseFace(name)
+			if err != nil {
+				return exitcode.Usagef("--for tools", "%v", err)
+			}
+			return a.printPrompt(ctx, func(board string, s *boardpb.BoardSettings) string { return modeltext.Prompt(face, board, s) })
 		}})
+	c.Flags().StringVar(&name, "for", "cli", "what the agent calls: cli, tools (those of schema --tools) or mcp")
+	return c
 }
 
-// printPrompt prints a text made of the board's table.
-func (a *app) printPrompt(ctx context.Context, text func(board string, namespaces []*boardpb.Namespace) string) error {
+// schemaPrompt is empty for a board without keys.
+func schemaPrompt(board string, s *boardpb.BoardSettings) string {
+	if slices.Contains(s.GetWithout(), boardpb.Surface_SURFACE_KV) {
+		return ""
+	}
+	return view.Schema(board, s.GetNamespaces())
+}
+
+// printPrompt prints a text made of the board's settings.
+func (a *app) printPrompt(ctx context.Context, text func(board string, s *boardpb.BoardSettings) string) error {
 	b, err := a.board(ctx)
 	if err != nil {
 		return err
@@ -78,10 +95,7 @@ func (a *app) printPrompt(ctx context.Context, text func(board string, namespace
 	if err != nil {
 		return err
 	}
-	out := "" // a board without keys has nothing to say of them
-	if settings := jsonform.EffectiveSettings(answer.GetHead().GetSettings()); !slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) {
-		out = text(a.g.board, settings.GetNamespaces())
-	}
+	out := text(a.g.board, answer.GetHead().GetSettings())
 	return a.out.Print(render.View{Text: out, Object: render.From(jsonform.Prompt(a.g.board, out))})
 }
 
@@ -91,7 +105,8 @@ func (a *app) toolCommand() *cobra.Command {
 	return leaf(verb{use: "tool NAME INPUT|-|@FILE", short: "Run a call that a model made of one of the tools of schema --tools",
 		long: "INPUT is the call's input as JSON. What is printed is for the model: a conflict or a refusal too, with exit code 0;\n" +
 			"-o json has the outcome apart. Other exit codes are for the host: the board could not be reached, say. Put the text\n" +
-			"into a tool's message, never into a system prompt.",
+			"into a tool's message, never into a system prompt. Give all calls of one agent the same --loop. The tool shared_memory\n" +
+			`stands for all mem_ tools: {"command":"view",…} is mem_view.`,
 		examples: [2]string{`raftboard tool bb_list '{"prefix":"findings"}'`,
 			`raftboard tool bb_append '{"key":"findings/api","content":"port 8970","summary":"the port"}' --as worker-1`},
 		args: cobra.ExactArgs(2),
@@ -105,11 +120,7 @@ func (a *app) toolCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			use := b.UseTool
-			if a.g.loop != "" {
-				use = b.AttachLoop(a.g.loop).UseTool
-			}
-			seen, err := use(ctx, args[0], raw)
+			seen, err := a.useTool(ctx, b, args[0], raw)
 			if err != nil {
 				return refused(err)
 			}

@@ -14,10 +14,11 @@ import (
 func (a *app) waitCommand() *cobra.Command {
 	var long time.Duration
 	var after uint64
+	var stay bool
 	c := leaf(verb{use: "wait [PATH|ID|kv:PATTERN|lease:PATTERN|phase:ID|desk:NAME]…", short: "Wait until others changed something, ended, or wait as well",
 		long: "It ends when another loop changed a file that --loop has not viewed since, at or under a PATH if there is one; when another\n" +
-			"member has ended, which a loop is told once; when every member waits or has no loop open, so that nobody will change\n" +
-			"anything; when the board stops. Of keys, leases, phases and desks the changes by other loops count that come behind --after: name the rev at which you\n" +
+			"member has ended or is gone, which a loop is told once; when every member waits or has no loop open, so that nobody will change\n" +
+			"anything (unless --stay is given); when the board stops. Of keys, leases, phases and desks the changes by other loops count that come behind --after: name the rev at which you\n" +
 			"read them, and nothing is missed. Nothing is polled. Nothing happened in time: exit 124.",
 		examples: [2]string{`raftboard wait /shared_memory/report --loop $LOOP --for 5m`, `raftboard wait 'kv:facts/**' phase:research --after 120 --loop $LOOP`},
 		args:     cobra.ArbitraryArgs,
@@ -36,7 +37,7 @@ func (a *app) waitCommand() *cobra.Command {
 			l := b.AttachLoop(a.g.loop)
 			key, release := a.conn.ReserveKey()
 			defer release()
-			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after}
+			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after, Stay: stay}
 			r, err := settled(l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
 			if ctx.Err() != nil {
 				a.waitNoMore(ctx, l, key, nil)
@@ -44,9 +45,13 @@ func (a *app) waitCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if r.GetField() == "nobody_active" && !a.out.Machine() {
+				defer a.warn("--stay waits for members that come later")
+			}
 			return a.printResult(r, r.GetFile().GetText())
 		}})
 	c.Flags().DurationVar(&long, "for", client.MaxNewsWait, "how long, as far as the board allows: max_file_wait_ms; 0 answers at once")
 	c.Flags().Uint64Var(&after, "after", 0, "rev up to which you know what is no file; 0: up to now")
+	c.Flags().BoolVar(&stay, "stay", false, "keep waiting when nobody is at work, for members that come later")
 	return c
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,6 +131,9 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	}
 	a.g.loop = c.loop.ID()
 	r.Loop = a.g.loop
+	if !a.out.Machine() {
+		defer a.warn("to save partial work: raftboard append YOUR_KEY TEXT --text --for-claim %s --loop %s", cmp.Or(first(keys), r.GetKey()), r.Loop)
+	}
 	if len(keys) > 1 {
 		var all []string
 		for _, one := range r.GetResults() {
@@ -200,6 +204,9 @@ func (a *app) heartbeatCommand() *cobra.Command {
 }
 
 func (a *app) heartbeat(ctx context.Context, op *boardpb.Heartbeat, every time.Duration) error {
+	if err := a.fillGenerations(ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: op}}); err != nil {
+		return err
+	}
 	for {
 		r, err := a.applyInLoop(ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: op}})
 		if err != nil {
@@ -342,6 +349,9 @@ func (a *app) unparkCommand() *cobra.Command {
 // lease sends a command about one leased key and prints its answer.
 func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) error {
 	defer a.close()
+	if err := a.fillGenerations(ctx, cmd); err != nil {
+		return err
+	}
 	send := a.applyInLoop
 	if cmd.GetForceRelease() != nil || cmd.GetReopen() != nil || cmd.GetUnpark() != nil {
 		send = a.apply

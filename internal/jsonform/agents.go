@@ -30,6 +30,9 @@ func MemberState(m *boardpb.Member) string {
 	if m.GetState() == boardpb.MemberState_MEMBER_STATE_UNSPECIFIED {
 		return "guest"
 	}
+	if m.GetGone() {
+		return "gone"
+	}
 	state := EnumWord(m.GetState().String(), "MEMBER_STATE_")
 	if m.GetStatus() != "" {
 		state += ": " + m.GetStatus()
@@ -52,6 +55,8 @@ func memberObject(row *wirepb.MemberRow) Object {
 	o.AddSet("status", m.GetStatus())
 	o.AddSet("started_at", Time(m.GetStartedWallMs()))
 	o.AddSet("ended_at", Time(m.GetEndedWallMs()))
+	o.AddSet("gone", m.GetGone())
+	o.AddSet("last_seen_at", Time(row.GetLastSeenWallMs()))
 	return o
 }
 

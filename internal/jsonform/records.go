@@ -61,6 +61,8 @@ func Lease(row *wirepb.LeaseRow) Object {
 	}
 	o.AddSet("needs", l.GetNeeds())
 	o.AddSet("unmet_needs", l.GetUnmet())
+	o.AddSet("partial_refs", l.GetPartialRefs())
+	o.AddSet("partial_omitted", l.GetPartialOmitted())
 	return o
 }
 

@@ -25,6 +25,11 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("attempts", r.GetAttempts())
 	if file := File(r); file != nil {
 		o.Add("file", file)
+		// The content stands on top too, as that of a key, a view or a tool does.
+		o.AddSet("path", r.File.Path)
+		if r.File.FromLine+r.File.Lines > 0 {
+			o.Add("text", string(r.GetValue()))
+		}
 	} else {
 		o.AddSet("value", Raw(r.GetValue()))
 	}
@@ -143,6 +148,7 @@ func File(r *boardpb.Result) Object {
 	o.AddSet("deleted", f.GetDeleted())
 	o.AddSet("changed", f.GetChanged())
 	o.AddSet("more", f.GetMore())
+	o.AddSet("gone", f.GetGone())
 	o.AddSet("from_line", f.GetFromLine())
 	o.AddSet("lines", f.GetLines())
 	o.AddSet("text", string(r.GetValue()))

@@ -63,7 +63,7 @@ func (b layout) steps(face Face) []step {
 		{claims && saves, "Save partial work: `raftboard append {own} TEXT --text --for-claim ITEM`",
 			"Save partial work: `bb_finish {\"lease\":LEASE,\"action\":\"save\",\"content\":TEXT}`"},
 		{!claims && saves, "", "Your host claims items for you. Save partial work: `bb_append {\"key\":\"{own}\",\"content\":TEXT,\"summary\":TEXT,\"for_claim\":ITEM}`"},
-		{claims, "Renew within the ttl: `raftboard heartbeat ITEM`", "Renew before the lease ends: `bb_finish {\"lease\":LEASE,\"action\":\"extend\"}`"},
+		{claims, "Renew within the ttl: `raftboard heartbeat ITEM`", "Renew in time, unless that is done for you: `bb_finish {\"lease\":LEASE,\"action\":\"extend\"}`"},
 		{claims, "Finish: `raftboard complete ITEM --result TEXT --text`, or `raftboard fail ITEM --reason TEXT`",
 			"Finish: `bb_finish {\"lease\":LEASE,\"action\":\"complete\",\"content\":TEXT}`, or action fail with the reason"},
 		{keys && b.ownKey() != "", "Share: `raftboard append KEY TEXT --text`. Cite key@version and one line instead of repeating content.",

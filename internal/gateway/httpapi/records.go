@@ -4,7 +4,7 @@ package httpapi
 func recordShapes() shapes {
 	return shapes{
 		"Result": `outcome? code? key? version?:int generation?:int ttl_ms?:int rev?:int loop? loop_ttl_ms?:int replayed?:bool
-			renewed?:bool late?:bool attempts?:int file?:FileAnswer value?:any value_gone?:bool author? author_time?:time
+			renewed?:bool late?:bool attempts?:int file?:FileAnswer path? text? value?:any value_gone?:bool author? author_time?:time
 			your_version?:int your_generation?:int holder? holder_loop? expires_in_ms?:int in_the_way?:[string] reason? result_ref?
 			previous?:[Previous] posted_version?:int needs?:[Need] your_lease?:Ended counts?:Counts next?:int ended?:[Ended]
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
@@ -16,7 +16,7 @@ func recordShapes() shapes {
 		"Ended":    "key generation:int cause time",
 		"Counts":   "pattern? entries:int ready:int held:int delayed:int parked:int done:int blocked:int",
 		"FileAnswer": `path? deleted?:bool changed?:[string] more?:bool from_line?:int lines?:int text? notice? instructions?
-			files?:[FileRow] unseen?:int unseen_ids?:[string]`,
+			files?:[FileRow] unseen?:int unseen_ids?:[string] gone?:[string]`,
 		"FileRow":  "id path version:int author",
 		"LeaseRef": "key generation:int",
 		"Entry": `key version:int rev:int deleted?:bool value?:any bytes:int author acting_for? loop? time:time t_ms:int source?
@@ -25,7 +25,7 @@ func recordShapes() shapes {
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
-			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int`,
+			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int`,
 		"Event": `rev:int sub:int time:time t_ms:int kind key? author? acting_for? loop? execution? seq?:int idempotency_key?
 			version?:int prior_version?:int generation?:int prior_generation?:int holder? cause? code? reason? to? call_id? label?
 			oldest_rev?:int`,

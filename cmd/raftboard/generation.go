@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// fillGenerations gives a command the generations of --loop where its flags name none. The board still
+// checks them, so a lease that ends in between fences the command as usual.
+func (a *app) fillGenerations(ctx context.Context, cmd *boardpb.Command) error {
+	if a.g.loop == "" {
+		return nil
+	}
+	b, err := a.board(ctx)
+	if err != nil {
+		return err
+	}
+	// A write without a generation may post the item anew, so an ended lease must not be filled in there.
+	// Elsewhere it gets the answer that says how the lease ended.
+	const heldOnly, endedToo = false, true
+	fill := func(key string, generation *uint64, ended bool) {
+		if *generation != 0 || err != nil {
+			return
+		}
+		own, held, failed := b.AttachLoop(a.g.loop).Generation(ctx, key)
+		if held || ended {
+			*generation = own
+		}
+		// Other refusals, such as for a key without leases, are for the command itself to report.
+		if errors.Is(failed, client.ErrUnavailable) || errors.Is(failed, client.ErrReadTimeout) {
+			err = refused(failed)
+		}
+	}
+	switch o := cmd.Op.(type) {
+	case *boardpb.Command_Heartbeat:
+		fill(o.Heartbeat.Key, &o.Heartbeat.Generation, endedToo)
+	case *boardpb.Command_Release:
+		fill(o.Release.Key, &o.Release.Generation, endedToo)
+	case *boardpb.Command_Complete:
+		fill(o.Complete.Key, &o.Complete.Generation, endedToo)
+	case *boardpb.Command_Fail:
+		fill(o.Fail.Key, &o.Fail.Generation, endedToo)
+	case *boardpb.Command_Set:
+		fill(o.Set.Key, &o.Set.Generation, heldOnly)
+	case *boardpb.Command_Append:
+		fill(o.Append.Key, &o.Append.Generation, heldOnly)
+	case *boardpb.Command_Delete:
+		fill(o.Delete.Key, &o.Delete.Generation, heldOnly)
+	case *boardpb.Command_PhaseRenew:
+		fill(state.PhaseKey(o.PhaseRenew.Phase), &o.PhaseRenew.Generation, heldOnly)
+	case *boardpb.Command_PhaseUnlock:
+		fill(state.PhaseKey(o.PhaseUnlock.Phase), &o.PhaseUnlock.Generation, heldOnly)
+	}
+	if claim := forClaimOf(cmd); claim != nil {
+		fill(claim.Key, &claim.Generation, endedToo)
+	}
+	return err
+}
+
+// forClaimOf is the claim that a write is partial work on, or nil.
+func forClaimOf(cmd *boardpb.Command) *boardpb.LeaseRef {
+	if set := cmd.GetSet(); set != nil {
+		return set.ForClaim
+	}
+	return cmd.GetAppend().GetForClaim()
+}
