@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -142,6 +143,7 @@ func TestLongPollsEndWithAChangeOrATimeout(t *testing.T) {
 		rev := c.call(200, "PUT /keys/draft", "1").text("rev")
 		var polls sync.WaitGroup
 		var quiet *reply
+		var woken atomic.Int32
 		polls.Go(func() { quiet = c.call(200, "GET /wait?pattern=plan&wait_ms=5000", "") })
 		for path, want := range map[string]string{
 			"/wait?values&":                  `{"events":[{"value":2}]}`,
@@ -149,11 +151,18 @@ func TestLongPollsEndWithAChangeOrATimeout(t *testing.T) {
 			"/keys/draft?":                   `{"value":2}`,
 			"/keys?prefix=draft&":            `{"keys":[{"version":2}]}`,
 		} {
-			polls.Go(func() { c.call(200, "GET "+path+"after_rev="+rev, "").want(want).want(`{"outcome":"ok"}`) })
+			polls.Go(func() {
+				c.call(200, "GET "+path+"after_rev="+rev, "").want(want).want(`{"outcome":"ok"}`)
+				woken.Add(1)
+			})
 		}
 		c.call(409, "PUT /keys/draft", "0") // a refused write is no change
 		time.Sleep(time.Second)
 		head := c.call(200, "PUT /keys/draft?if_version=1", "2").text("rev")
+		time.Sleep(time.Second)
+		if n := woken.Load(); n != 4 {
+			t.Errorf("the change woke %d of 4 polls", n)
+		}
 		polls.Wait()
 		c.call(200, "GET /wait?pattern=typo/*&wait_ms=0", "").want(`{"unmatched":["typo/*"]}`)
 		quiet.want(`{"outcome":"timeout","events":[],"rev":` + head + `}`)

@@ -135,6 +135,7 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 	}
 	var size int
 	var last eventCursor
+	var caughtUp bool
 	err = f.watch(ctx, f.request(), func(m *wirepb.WatchResponse) error {
 		err := f.advance(ctx, m, func(e *wirepb.WatchEvent) error {
 			if more = len(events) == limit || size >= maxEventPageBytes; more {
@@ -144,7 +145,8 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 			events, size, last = append(events, f.object(e)), size+len(e.Entry.GetValue()), f.cursor
 			return nil
 		})
-		if err == nil && m.Live && (wait == 0 || len(events) > 0) {
+		caughtUp = caughtUp || m.GetBookmark() != nil // the first bookmark follows the events that were already there
+		if err == nil && caughtUp && (wait == 0 || len(events) > 0) {
 			return errEnough
 		}
 		return err
