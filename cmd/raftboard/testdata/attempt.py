@@ -1,0 +1,20 @@
+"""Make one call of faces_test.go with the Python client, and exit with its refusal."""
+
+import sys
+
+import raftboard
+
+op, key, text = sys.argv[1:]
+try:
+    with raftboard.Board() as board:
+        if op == "append":
+            assert board.append(key, text)
+        elif op == "get":
+            assert board.get(key)
+        elif op == "claim":
+            with board.claim(key) as lease:
+                assert lease
+        else:
+            board.request("POST", "memory", {"command": "create", "path": key, "file_text": text})
+except raftboard.Error as error:
+    sys.exit(f"{error.code}: {error.message}")
