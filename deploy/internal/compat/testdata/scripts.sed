@@ -4,6 +4,14 @@
 s/--limit-tokens 9$/--limit-tokens 5/
 s/limit_tokens is 9; what encloses .* alone/limit_tokens is 5, at least 6/
 
+# An election's grace no longer stretches the delay of a failed item. Two earlier attempts raise that
+# delay to 4 s, which outlasts the start of a process on a busy machine.
+/^exits 17 raftboard run --next/i\
+exec raftboard claim claims/b\
+exec raftboard release claims/b --force\
+exec raftboard claim claims/b\
+exec raftboard release claims/b --force
+
 # A dead endpoint is a port that the script has found free, not a fixed one.
 /127\.0\.0\.1:1$/b dead
 /127\.0\.0\.1:1 /b dead
