@@ -186,9 +186,10 @@ func TestNodeKnowsNoWire(t *testing.T) {
 }
 
 func TestProductionImportsNoTestSupport(t *testing.T) {
-	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest", "testing"}
+	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
+		module + "/internal/gateway/gatewaytest", "testing"}
 	for _, s := range sources(t) {
-		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "jepsen") {
+		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "jepsen") {
 			continue
 		}
 		for _, path := range s.imports() {

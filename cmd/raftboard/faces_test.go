@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -26,7 +25,8 @@ import (
 	"raftboard/transport/certs"
 )
 
-var python = flag.String("python", "", "a Python interpreter, which adds the Python client to the test of all faces")
+// pythonVariable names an interpreter, and so adds the Python client to the faces. CI sets it.
+const pythonVariable = "TEST_PYTHON"
 
 // attempt is one call by one caller, in terms that every face can express.
 type attempt struct {
@@ -150,7 +150,7 @@ func byBridge(t *testing.T, a attempt) error {
 }
 
 func byPython(t *testing.T, a attempt) error {
-	program := exec.CommandContext(t.Context(), *python, "testdata/attempt.py", a.op, a.key, a.text)
+	program := exec.CommandContext(t.Context(), os.Getenv(pythonVariable), "testdata/attempt.py", a.op, a.key, a.text)
 	program.Env = append(a.env(), "PYTHONPATH=../../client/python/src")
 	if out, err := program.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
@@ -246,7 +246,7 @@ func TestOneSetOfRulesBindsEveryFace(t *testing.T) {
 		{"a file past the rate", attempt{token: ada, op: "file", key: "/shared_memory/b"}, "rate_limited"},
 	}
 	faces := map[string]func(*testing.T, attempt) error{"go": byGo, "cli": byCommandLine, "http": byHTTP, "mcp": byMCPOverHTTP, "bridge": byBridge}
-	if *python != "" {
+	if os.Getenv(pythonVariable) != "" {
 		faces["python"] = byPython
 	}
 	for face, try := range faces {
