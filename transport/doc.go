@@ -3,8 +3,9 @@
 //
 // The model is a house with one room and several doors. The room is the service (service.go,
 // read.go, watch.go): a function of (context, actor, typed request) that answers a Result. A
-// door is a face: the session stream, its unary doubles, the operator's calls, later HTTP and
-// others. A door turns what arrives into a call of the room and what the room answers into its
+// door is a face: the session stream, its unary doubles, the operator's calls, and the calls
+// of the HTTP gateway (httpport.go, inprocess.go).
+// A door turns what arrives into a call of the room and what the room answers into its
 // own form, and decides nothing. Who a call is from is decided in one function, resolveActor;
 // only the Peer door, which is for the other nodes, lets a command in that brings its actor.
 //
