@@ -58,21 +58,27 @@ func TestHTTPAnswersWithTheJSONOfTheCommandLine(t *testing.T) {
 		"token list":                "/v1/tokens",
 		"token whoami":              "/v1/whoami",
 	} {
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Header.Set("Raftboard-As", "worker-1")
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(resp.Body)
-		if err = errors.Join(err, resp.Body.Close()); err != nil {
-			t.Fatal(err)
-		}
-		if want := command(line); string(body) != want {
+		_, body := askHTTP(t, http.DefaultClient, "GET", url+path, "", http.Header{"Raftboard-As": {"worker-1"}})
+		if want := command(line); body != want {
 			t.Errorf("GET %s gives\n%sraftboard %s gives\n%s", path, body, line, want)
 		}
 	}
+}
+
+func askHTTP(t *testing.T, c *http.Client, method, url, sent string, header http.Header) (int, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(sent))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header = header
+	resp, err := c.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, err := io.ReadAll(resp.Body)
+	if err = errors.Join(err, resp.Body.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return resp.StatusCode, string(body)
 }

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"raftboard/transport/certs"
+)
+
+func TestATokenMadeOverHTTPHasOnlyItsRoleAndScope(t *testing.T) {
+	t.Parallel()
+	dir, addr := t.TempDir(), listenAddr(t)
+	for _, line := range []string{"cert ca --out .", "cert issue --ca . --out . --name n1 --host 127.0.0.1"} {
+		if _, errs, status := raftboard(t, dir, nil, strings.Fields(line)...); status != 0 {
+			t.Fatal(errs)
+		}
+	}
+	node := certs.Paths{Cert: filepath.Join(dir, "n1.crt"), Key: filepath.Join(dir, "n1.key"), CA: filepath.Join(dir, "ca.crt")}
+	_, grpcAddr := launchNode(t, "--auth", "token", "--http-addr", addr, "--tls-cert", node.Cert, "--tls-key", node.Key, "--tls-ca", node.CA)
+	first, errs, status := raftboard(t, dir, nil, "token", "create", "alice", "--role", "operator,orchestrator", "--timeout", "1m",
+		"--endpoints", grpcAddr, "--cert", node.Cert, "--key", node.Key, "--cacert", node.CA)
+	files, err := certs.OpenClient(certs.Paths{CA: node.CA})
+	if status != 0 || err != nil {
+		t.Fatal(errs, err)
+	}
+	c := &http.Client{Transport: &http.Transport{TLSClientConfig: files.Dialling("127.0.0.1")}}
+	defer c.CloseIdleConnections()
+	call := func(token string, want int, method, path, sent string) string {
+		t.Helper()
+		got, body := askHTTP(t, c, method, "https://"+addr+"/v1"+path, sent, http.Header{"Authorization": {"Bearer " + token}})
+		if got != want {
+			t.Fatalf("%s %s: status %d, want %d: %s", method, path, got, want, body)
+		}
+		return body
+	}
+	alice := strings.TrimSpace(first)
+	made := regexp.MustCompile(`rbt_([^_]+)_\w+`).FindStringSubmatch(call(alice, 200, "POST", "/tokens", `{"principal":"bob","boards":["default"]}`))
+	bob, id := made[0], made[1]
+	call(alice, 200, "POST", "/boards", `{"board":"payroll"}`)
+	call(alice, 200, "POST", "/boards/default/phases", `{"phases":[{"id":"p"}]}`)
+	call(alice, 200, "POST", "/boards/default/phases/p/write", `{"patch":{"topic":"payroll"},"version_read":0}`)
+
+	call(bob, 403, "GET", "/tokens", "")
+	call(bob, 403, "POST", "/tokens", `{"principal":"cy"}`)
+	call(bob, 403, "DELETE", "/boards/default", "")
+	call(bob, 403, "GET", "/boards/payroll", "")
+	call(bob, 403, "GET", "/boards/default/transcript/archive", "")
+	call(bob, 409, "GET", "/boards/default/phases/p", "")
+	for _, path := range []string{"/boards", "/cluster", "/boards/default/phases/p?wait_ms=10", "/boards/default/phases?data", "/boards/default/phase-export"} {
+		if body := call(bob, 200, "GET", path, ""); strings.Contains(body, "payroll") {
+			t.Errorf("%s shows another board, or the data of an unfinished phase: %s", path, body)
+		}
+	}
+	if body := call(bob, 200, "GET", "/whoami", ""); !strings.Contains(body, `"boards":["default"]`) {
+		t.Errorf("whoami lacks the scope: %s", body)
+	}
+	call(alice, 200, "DELETE", "/tokens/"+id, "")
+	call(bob, 401, "GET", "/whoami", "")
+}
