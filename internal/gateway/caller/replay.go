@@ -14,6 +14,7 @@ import (
 type Replay struct {
 	key                string
 	answered, replayed atomic.Bool
+	forgetLane         atomic.Bool
 }
 
 type replayKey struct{}
@@ -27,6 +28,9 @@ func TrackReplay(ctx context.Context, key string) (context.Context, *Replay) {
 // Happened reports whether the write got the answer of an earlier one. It is false for nil.
 func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 
+// ForgetLane reports whether the board asked for the key's lane to be freed after use. It is false for nil.
+func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
+
 // ReportReplays returns a connection that keeps the Replay of each call's context up to date.
 func ReportReplays(conn inprocess.Conn) inprocess.Conn { return reportingConn{conn} }
 
@@ -37,6 +41,9 @@ func (c reportingConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) 
 	r, _ := ctx.Value(replayKey{}).(*Replay)
 	if r == nil || r.key != request.GetCommand().GetIdempotencyKey() {
 		return response
+	}
+	if response.GetResult().GetForgetLane() {
+		r.forgetLane.Store(true)
 	}
 	// Only the first answer counts, because a claim that waits asks again under the same key.
 	if res := response.GetResult(); (res.GetReplayed() || res.GetCode() == boardpb.Code_CODE_UNSPECIFIED) && !r.answered.Swap(true) {

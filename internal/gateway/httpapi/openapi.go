@@ -67,6 +67,7 @@ func components(named shapes) object {
 			headerRev:         object{"schema": typeSchema("int"), "description": "The revision of the board that the answer shows."},
 			headerIncarnation: object{"schema": typeSchema("string"), "description": "It changes when the board is restored or created again."},
 			headerReplayed:    object{"schema": typeSchema("bool"), "description": "This is the first answer to the Idempotency-Key, given again."},
+			headerForgetLane:  object{"schema": typeSchema("bool"), "description": "The board holds many idempotency keys. Free this lane with POST /lanes/forget when you stop using it."},
 			headerStale:       object{"schema": typeSchema("bool"), "description": "The answer comes from this node's copy, which may be behind."},
 			"ETag":            object{"schema": typeSchema("string"), "description": "The board's incarnation and the key's version."},
 		},
@@ -135,6 +136,7 @@ func (r *route) responses(named shapes) object {
 		headerRev:         strings.HasPrefix(r.path, onBoard),
 		headerIncarnation: strings.HasPrefix(r.path, onBoard),
 		headerReplayed:    r.method != http.MethodGet,
+		headerForgetLane:  r.method != http.MethodGet,
 		headerStale:       indexOf(r.handler.input.query, "stale") >= 0,
 		"ETag":            indexOf(r.handler.input.header, "If-None-Match") >= 0,
 	} {

@@ -20,6 +20,7 @@ const (
 	headerReplayed       = "Idempotent-Replayed"
 	headerAgent          = "Raftboard-Agent"
 	headerCallID         = "Raftboard-Call-Id"
+	headerForgetLane     = "Raftboard-Forget-Lane"
 	headerIncarnation    = "Raftboard-Incarnation"
 	headerRev            = "Raftboard-Rev"
 	headerStale          = "Raftboard-Stale"
@@ -110,6 +111,9 @@ func (q *request) singleHeader(name string) (string, error) {
 func (q *request) setHeaders() {
 	if q.replay.Happened() {
 		q.w.Header().Set(headerReplayed, "true")
+	}
+	if q.replay.ForgetLane() {
+		q.w.Header().Set(headerForgetLane, "true")
 	}
 	if q.board != nil && q.board.Rev() > 0 {
 		q.shown = stamp{q.board.Incarnation(), q.board.Rev()}
