@@ -1,0 +1,124 @@
+"""Starts raftboard nodes on this machine, for the example and for the Python client's tests."""
+
+import os
+import random
+import socket
+import subprocess
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Self
+
+import raftboard
+
+ROOT = Path(__file__).resolve().parents[3]
+
+
+def program(folder: Path) -> str:
+    """Return $RAFTBOARD_BIN, or build the program."""
+    if given := os.environ.get("RAFTBOARD_BIN"):
+        return given
+    subprocess.run(["go", "build", "-o", folder / "raftboard", "./cmd/raftboard"], cwd=ROOT, check=True)
+    return str(folder / "raftboard")
+
+
+def forget_environment() -> None:
+    """Keep the settings of the user's own cluster away from this one."""
+    for name in list(os.environ):
+        if name.startswith("RAFTBOARD_") and name != "RAFTBOARD_BIN":
+            del os.environ[name]
+
+
+def free_addresses(count: int) -> list[str]:
+    """Stay below the ports that the system gives to outgoing connections."""
+    found: set[str] = set()
+    while len(found) < count:
+        with socket.socket() as probe, suppress(OSError):
+            probe.bind(("127.0.0.1", port := random.randrange(20_000, 32_000)))
+            found.add(f"127.0.0.1:{port}")
+    return list(found)
+
+
+class Cluster:
+    """Nodes with TLS and tokens, or with neither. They end with this process at the latest."""
+
+    def __init__(
+        self, binary: str, folder: Path, size: int = 3, secure: bool = True, flags: tuple[str, ...] = ()
+    ) -> None:
+        self.binary, self.folder, self.secure, self.flags = binary, folder, secure, flags
+        addresses = free_addresses(3 * size)
+        self.http, self.grpc, self.raft = addresses[0::3], addresses[1::3], addresses[2::3]
+        self.urls = [f"{'https' if secure else 'http'}://{address}" for address in self.http]
+        self.cacert = folder / "ca.crt"
+        self.nodes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def __enter__(self) -> Self:
+        if self.secure:
+            self.run("cert", "ca", "--out=.")
+        for node in range(len(self.urls)):
+            if self.secure:
+                self.run("cert", "issue", "--ca=.", "--out=.", f"--name=n{node}", "--host=127.0.0.1")
+            self.start(node)
+        try:
+            for url in self.urls:
+                with self.operator(url) as board:
+                    board.request("GET", "/v1/boards")
+        except raftboard.Error as error:
+            self.__exit__()
+            error.add_note((self.folder / "nodes.log").read_text()[-4000:])
+            raise
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        for node in list(self.nodes):
+            self.kill(node)
+
+    def run(self, *arguments: str) -> str:
+        return subprocess.check_output([self.binary, "--quiet", *arguments], cwd=self.folder, text=True)
+
+    def start(self, node: int) -> None:
+        tls = [f"--tls-cert=n{node}.crt", f"--tls-key=n{node}.key", "--tls-ca=ca.crt"]
+        command = [
+            self.binary,
+            "demo-node",  # This is `serve`, except that it ends when its standard input closes.
+            f"--node-name=n{node}",
+            f"--data-dir=n{node}",
+            f"--http-addr={self.http[node]}",
+            f"--grpc-addr={self.grpc[node]}",
+            f"--raft-addr={self.raft[node]}",
+            "--admin-addr=",
+            f"--bootstrap-expect={len(self.urls)}",
+            f"--join={','.join(self.grpc)}",
+            *(tls if self.secure else ["--auth=off"]),
+            *self.flags,
+        ]
+        with open(self.folder / "nodes.log", "ab") as log:
+            self.nodes[node] = subprocess.Popen(command, cwd=self.folder, stdin=subprocess.PIPE, stdout=log, stderr=log)
+
+    def kill(self, node: int) -> None:
+        with self.nodes.pop(node) as process:
+            process.kill()
+
+    def urls_from(self, node: int) -> list[str]:
+        return self.urls[node:] + self.urls[:node]
+
+    def operator(self, url: str | None = None, **options: Any) -> raftboard.Board:
+        """A node's certificate has the operator role."""
+        if self.secure:
+            options |= {"cacert": self.cacert, "cert": self.folder / "n0.crt", "key_file": self.folder / "n0.key"}
+        return raftboard.Board(url or self.urls, timeout=60, **options)
+
+    def token(self, name: str, *flags: str) -> str:
+        return self.command("token", "create", name, *flags).strip()
+
+    def command(self, *arguments: str) -> str:
+        """Run the command line as an operator."""
+        tls = ["--cacert=ca.crt", "--cert=n0.crt", "--key=n0.key"] if self.secure else []
+        return self.run(*arguments, f"--endpoints={','.join(self.grpc)}", "--timeout=60s", *tls)
+
+    def leader(self) -> int:
+        with self.operator() as board:
+            while True:
+                board.request("GET", "/v1/boards")  # This waits for an election.
+                for node in board.request("GET", "/v1/cluster")["nodes"]:
+                    if node.get("role") == "leader":
+                        return int(node["name"].removeprefix("n"))

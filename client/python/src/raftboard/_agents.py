@@ -1,0 +1,97 @@
+"""What a model reads and calls: views, the transcript, shared files and tools."""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ._client import Client
+from ._errors import Error
+from ._records import Object, Result, encode
+from ._session import Request, get, post
+
+LONGEST_TOOL_WAIT = 3600.0
+
+
+class AgentCalls(Client):
+    async def view(self, *patterns: str, pin: Sequence[str] = (), limit_tokens: int | None = None) -> str:
+        """Return what others wrote, as fenced text that fits a budget of tokens."""
+        return str((await self._send(get("view", pattern=patterns, pin=pin, limit_tokens=limit_tokens)))["text"])
+
+    async def prompt(self) -> str:
+        """Return the board's namespaces and rules, for the prompt of a model that has `tools`."""
+        return str((await self._send(get("prompt")))["text"])
+
+    async def say(
+        self,
+        content: str,
+        *,
+        to: int | None = None,
+        desk: str | None = None,
+        cites: Sequence[str] = (),
+        idempotency_key: str | None = None,
+    ) -> Result:
+        """Post a message, or a reply to message `to`. The result's version is the message's number."""
+        request = post("transcript", content=content, to=to, desk=desk, cites=cites)
+        return await self._write(replace(request, key=idempotency_key or None))
+
+    async def transcript(
+        self,
+        *,
+        desk: str | None = None,
+        thread: int | None = None,
+        before: int | None = None,
+        window: int | None = None,
+        fenced: bool = False,
+    ) -> Object:
+        """Read a conversation: `messages`, a `token` for `accept`, and with `fenced` a `text` for a model."""
+        return await self._send(
+            get("transcript", desk=desk, thread=thread, before=before, window=window, fenced=fenced)
+        )
+
+    async def delta(
+        self, *, desk: str | None = None, thread: int | None = None, catch_up: bool = False, fenced: bool = False
+    ) -> Object:
+        """Read the messages since the last `accept`. They come again until their token is accepted."""
+        return await self._send(get("transcript/delta", desk=desk, thread=thread, catch_up=catch_up, fenced=fenced))
+
+    async def accept(self, token: str) -> Result:
+        """Mark what `transcript` or `delta` returned as read."""
+        if token == "":  # An empty delta has nothing to accept.
+            return Result.parse({"outcome": "ok"})
+        return await self._write(post("transcript/accept", token=token))
+
+    async def memory(self, command: Mapping[str, Any]) -> str:
+        """Run a memory command on the shared files: view, create, str_replace, insert, delete or rename.
+
+        The text is for the model, and also tells it of a refusal that it can mend. Claude's
+        memory tool starts its paths with /memories, so that stands for /shared_memory.
+        """
+        command = dict(command)
+        for name in ("path", "old_path", "new_path"):
+            if isinstance(command.get(name), str):
+                command[name] = re.sub(r"^/memories(?=/|$)", "/shared_memory", command[name])
+        wait = LONGEST_TOOL_WAIT if command.get("command") == "wait" else 0
+        return await self._observe(Request("POST", "memory", encode(command), wait=wait, as_agent=True))
+
+    async def notice(self) -> str:
+        """Return a line about files that others have changed, or "". Each change is told once."""
+        answer = await self._send(Request("POST", "notice", as_agent=True))
+        return str(answer.get("file", {}).get("notice", ""))
+
+    async def tools(self, *toolsets: str) -> list[Object]:
+        """Return the name, description and input_schema of each tool for a model."""
+        return list((await self._send(get("tools", toolsets=",".join(toolsets) or None)))["tools"])
+
+    async def call_tool(self, name: str, arguments: Mapping[str, Any]) -> str:
+        """Run a model's tool call, and return the text for the model as `memory` does."""
+        wait = LONGEST_TOOL_WAIT if name == "mem_wait" or arguments.get("wait") else 0
+        return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait, as_agent=True))
+
+    async def _observe(self, request: Request) -> str:
+        try:
+            return str((await self._send(request))["text"])
+        except Error as error:
+            if "text" not in error.json:
+                raise
+            return str(error.json["text"])

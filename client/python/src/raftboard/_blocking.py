@@ -1,0 +1,187 @@
+"""The blocking client. Its methods take their code, types and documentation from the asyncio client."""
+
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from functools import wraps
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+
+from ._board import AsyncBoard
+from ._client import Client
+from ._engine import BlockingRunner, Coro, drive
+from ._lease import AsyncLease, Grant, ItemGrant
+from ._phases import AsyncPhaseLock
+from ._records import Event
+from ._watch import AsyncWatch
+from ._worker import Flag, StopWork, Worker, WorkSummary
+
+P = ParamSpec("P")
+T = TypeVar("T")
+U = TypeVar("U")
+
+
+def _adapt(method: Callable[Concatenate[Any, P], T], convert: Callable[[T], U]) -> Callable[Concatenate[Any, P], U]:
+    @wraps(method)
+    def adapted(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> U:
+        return convert(method(self._async, *args, **kwargs))
+
+    return adapted
+
+
+def _call(method: Callable[Concatenate[Any, P], Coro[T]]) -> Callable[Concatenate[Any, P], T]:
+    return _adapt(method, drive)
+
+
+def _iterate(method: Callable[Concatenate[Any, P], AsyncIterator[T]]) -> Callable[Concatenate[Any, P], Iterator[T]]:
+    return _adapt(method, _Steps)
+
+
+def _enter(
+    method: Callable[Concatenate[Any, P], AbstractAsyncContextManager[T]], convert: Callable[[T], U]
+) -> Callable[Concatenate[Any, P], AbstractContextManager[U, None]]:
+    return _adapt(method, lambda manager: _Block(manager, convert))
+
+
+async def _awaited(step: Awaitable[T]) -> T:
+    return await step
+
+
+class _Steps(Generic[T]):
+    def __init__(self, steps: AsyncIterator[T]) -> None:
+        self._steps = steps
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> T:
+        try:
+            return drive(_awaited(anext(self._steps)))
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+
+class _Block(Generic[T, U]):
+    def __init__(self, manager: AbstractAsyncContextManager[T], convert: Callable[[T], U]) -> None:
+        self._manager, self._convert = manager, convert
+
+    def __enter__(self) -> U:
+        return self._convert(drive(self._manager.__aenter__()))
+
+    def __exit__(self, *exception: Any) -> None:
+        drive(self._manager.__aexit__(*exception))
+
+
+class Watch(_Steps[Event]):
+    """An iterator over events. It holds no connection between steps, so it needs no closing."""
+
+    def __init__(self, watch: AsyncWatch) -> None:
+        super().__init__(drive(_awaited(watch)))
+
+
+class _BlockingGrant(Grant):
+    def __init__(self, grant: Grant) -> None:
+        super().__init__(grant.json, grant._hold)
+        self._async = grant
+
+    wait_lost = _call(AsyncLease.wait_lost)
+
+
+class Lease(ItemGrant, _BlockingGrant):
+    """A lease that is renewed in the background. It is false if the claim was not granted."""
+
+    complete = _call(AsyncLease.complete)
+    fail = _call(AsyncLease.fail)
+    release = _call(AsyncLease.release)
+    detach = _call(AsyncLease.detach)
+
+
+class PhaseLock(_BlockingGrant):
+    """The lock of a phase, which is renewed in the background. It is false if it was not granted."""
+
+    write = _call(AsyncPhaseLock.write)
+    complete = _call(AsyncPhaseLock.complete)
+
+
+def _leases(leases: list[AsyncLease]) -> list[Lease]:
+    return [Lease(lease) for lease in leases]
+
+
+class Board(Client):
+    """A board. Threads may share one, and it keeps working in a forked child."""
+
+    @property
+    def _async(self) -> AsyncBoard:
+        return AsyncBoard._sharing(self, BlockingRunner())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    close = _call(AsyncBoard.close)
+    request = _call(AsyncBoard.request)
+
+    get = _call(AsyncBoard.get)
+    keys = _iterate(AsyncBoard.keys)
+    entries = _iterate(AsyncBoard.entries)
+    history = _iterate(AsyncBoard.history)
+    set = _call(AsyncBoard.set)
+    append = _call(AsyncBoard.append)
+    delete = _call(AsyncBoard.delete)
+    txn = _call(AsyncBoard.txn)
+    mutate = _call(AsyncBoard.mutate)
+    watch = _adapt(AsyncBoard.watch, Watch)
+
+    post = _call(AsyncBoard.post)
+    post_all = _call(AsyncBoard.post_all)
+    claim = _enter(AsyncBoard.claim, Lease)
+    claim_all = _enter(AsyncBoard.claim_all, _leases)
+    adopt = _enter(AsyncBoard.adopt, Lease)
+    results = _iterate(AsyncBoard.results)
+    claims = _iterate(AsyncBoard.claims)
+    counts = _call(AsyncBoard.counts)
+
+    define_phase = _call(AsyncBoard.define_phase)
+    phases = _iterate(AsyncBoard.phases)
+    read_phase = _call(AsyncBoard.read_phase)
+    write_phase = _call(AsyncBoard.write_phase)
+    resolve_phase = _call(AsyncBoard.resolve_phase)
+    reopen_phase = _call(AsyncBoard.reopen_phase)
+    lock_phase = _enter(AsyncBoard.lock_phase, PhaseLock)
+
+    view = _call(AsyncBoard.view)
+    prompt = _call(AsyncBoard.prompt)
+    say = _call(AsyncBoard.say)
+    transcript = _call(AsyncBoard.transcript)
+    delta = _call(AsyncBoard.delta)
+    accept = _call(AsyncBoard.accept)
+    memory = _call(AsyncBoard.memory)
+    notice = _call(AsyncBoard.notice)
+    tools = _call(AsyncBoard.tools)
+    call_tool = _call(AsyncBoard.call_tool)
+
+    def work(
+        self,
+        pattern: str,
+        function: Callable[[Lease], Any],
+        *,
+        concurrency: int = 1,
+        ttl: float | None = None,
+        until_empty: bool = False,
+        max_attempts: int | None = None,
+        retry_after: float | None = None,
+        stop: Flag | None = None,
+    ) -> WorkSummary:
+        async def call(lease: AsyncLease) -> Any:
+            result = function(Lease(lease))
+            if inspect.iscoroutine(result):
+                result.close()
+                raise StopWork("Board.work needs a plain function: use AsyncBoard for an async one")
+            return result
+
+        return drive(
+            Worker(self._async, pattern, call, ttl, until_empty, max_attempts, retry_after, stop).run(concurrency)
+        )
+
+    work.__doc__ = AsyncBoard.work.__doc__

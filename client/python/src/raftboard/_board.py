@@ -1,0 +1,64 @@
+"""The client for asyncio."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Literal, Self
+
+from ._agents import AgentCalls
+from ._keys import KeyCalls
+from ._phases import PhaseCalls
+from ._queue import QueueCalls
+from ._records import Object, encode
+from ._session import Request
+from ._watch import AsyncWatch
+
+
+class AsyncBoard(KeyCalls, QueueCalls, PhaseCalls, AgentCalls):
+    """A board for asyncio. Any number of tasks and event loops may share one."""
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Free idle connections and what the board keeps for this client. A later call connects again."""
+        await self._run(self._session.close())
+
+    def watch(
+        self,
+        *patterns: str,
+        kinds: Sequence[str] = (),
+        to: str | None = None,
+        after_rev: int | None = None,
+        cursor: str | None = None,
+        values: bool = True,
+        timeout: float | None = None,
+    ) -> AsyncWatch:
+        """Iterate over changes in order, from now on or after a revision or cursor.
+
+        The watch resumes after a failure without a gap or a repeat, or raises Gone if the board has
+        dropped its events. It ends once `timeout` seconds pass without an event.
+        """
+        query = {"pattern": patterns, "kind": kinds, "to": to, "values": values}
+        return AsyncWatch(self, query, {"after_rev": after_rev, "cursor": cursor}, timeout)
+
+    async def request(
+        self,
+        /,
+        method: Literal["GET", "POST", "PUT", "DELETE"],
+        path: str,
+        body: Mapping[str, Any] | None = None,
+        *,
+        idempotency_key: str | None = None,
+        **query: Any,
+    ) -> Object:
+        """Call any route that answers with a JSON object, with failover and retries.
+
+        The path is relative to the board, as in "stats", or absolute, as in "/v1/cluster".
+        """
+        if method not in ("GET", "POST", "PUT", "DELETE"):
+            raise ValueError("method must be GET, POST, PUT or DELETE")
+        wait = (query.get("wait_ms") or (body or {}).get("wait_ms") or 0) / 1000
+        data = b"" if body is None else encode(dict(body))
+        return await self._send(Request(method, path, data, query, wait, key=idempotency_key or None))

@@ -1,0 +1,95 @@
+"""The constructor and the plumbing that Board and AsyncBoard share."""
+
+from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
+from typing import Self
+
+from ._config import Config, File, default_timeout, parse_urls, read_token, setting, system_user, tls_context
+from ._engine import Engine, Runner, engine
+from ._records import Object, Result
+from ._session import Request, Session
+
+
+class Client:
+    _run = Runner()
+
+    def __init__(
+        self,
+        url: str | Sequence[str] | None = None,
+        *,
+        board: str | None = None,
+        token: str | None = None,
+        token_file: File | None = None,
+        name: str | None = None,
+        agent: str = "",
+        cacert: File | None = None,
+        cert: File | None = None,
+        key_file: File | None = None,
+        server_name: str | None = None,
+        incarnation: str | None = None,
+        timeout: float | None = None,
+    ) -> None:
+        """Prepare a client. The first call connects.
+
+        `url` is one URL, a list, or several separated by commas. An argument that is None comes from
+        its variable, such as RAFTBOARD_TOKEN_FILE; that of `name` is RAFTBOARD_AS. Clients with the
+        same `agent` count as one reader of shared files. All durations are in seconds.
+        """
+        if token is None and token_file is None:
+            token, token_file = setting(None, "TOKEN"), setting(None, "TOKEN_FILE")
+        if token and token_file:
+            raise ValueError("give either a token or a token file, not both")
+        token_file = setting(token_file or "", "TOKEN_FILE")
+        token = read_token(token_file) if token_file else (token or "").strip()
+        cacert, cert, key_file = setting(cacert, "CACERT"), setting(cert, "CERT"), setting(key_file, "KEY_FILE")
+        urls = parse_urls(url, needs_tls=bool(cacert or cert))
+        self._config = Config(
+            urls=urls,
+            board=setting(board, "BOARD") or "default",
+            name=setting(name, "AS") or ("" if token or cert else system_user()),
+            agent=agent,
+            token=token,
+            token_file=token_file,
+            tls=tls_context(cacert, cert, key_file) if any(url.scheme == "https" for url in urls) else None,
+            server_name=setting(server_name, "SERVER_NAME"),
+            incarnation=setting(incarnation, "INCARNATION"),
+            timeout=default_timeout() if timeout is None else timeout,
+        )
+        self._sessions: dict[Engine, Session] = {}
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}({[url.geturl() for url in self._config.urls]}, board={self._config.board!r})"
+
+    @classmethod
+    def _sharing(cls, other: "Client", runner: Runner) -> Self:
+        """Make a client with the same connections that waits in another way."""
+        client = cls.__new__(cls)
+        client._config, client._sessions, client._run = other._config, other._sessions, runner
+        return client
+
+    @property
+    def _session(self) -> Session:
+        """A forked child has its own engine, and so gets its own connections and lanes."""
+        current = engine()
+        if current not in self._sessions:
+            inherited = list(self._sessions.values())
+            incarnation = inherited[-1].incarnation if inherited else self._config.incarnation
+            self._sessions.setdefault(current, Session(self._config, incarnation))
+        return self._sessions[current]
+
+    async def _send(self, request: Request) -> Object:
+        return await self._run(self._session.send(request))
+
+    async def _write(self, request: Request) -> Result:
+        return Result.parse(await self._send(request))
+
+    async def _rows(
+        self, request: Request, name: str, link: str = "next", parameter: str = "after"
+    ) -> AsyncIterator[Object]:
+        while True:
+            page = await self._send(request)
+            for row in page[name]:
+                yield row
+            if link not in page:
+                return
+            request = replace(request, query=request.query | {parameter: page[link]})

@@ -1,0 +1,107 @@
+"""Settings from arguments and from the command line's environment variables."""
+
+import getpass
+import ipaddress
+import os
+import re
+import ssl
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from urllib.parse import SplitResult, urlsplit
+
+File = str | os.PathLike[str]
+
+_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600}
+_DURATION = r"(\d+(?:\.\d+)?)(ms|s|m|h)"
+
+
+@dataclass(frozen=True, kw_only=True)
+class Config:
+    urls: list[SplitResult]
+    board: str
+    name: str
+    agent: str
+    token: str = field(repr=False)
+    token_file: str
+    tls: ssl.SSLContext | None
+    server_name: str
+    incarnation: str
+    timeout: float
+
+    def __post_init__(self) -> None:
+        for name in ("name", "agent", "token", "incarnation"):
+            check_header(name, getattr(self, name))
+        if not self.timeout > 0:
+            raise ValueError("timeout must be a positive number of seconds")
+        for url in self.urls:
+            if self.token and url.scheme == "http" and not _is_loopback(url.hostname or ""):
+                raise ValueError(f"{url.geturl()} would get the token unencrypted: use https")
+
+
+def setting(argument: File | None, variable: str) -> str:
+    """An argument wins over its variable, even if it is empty."""
+    return os.environ.get(f"RAFTBOARD_{variable}", "") if argument is None else os.fspath(argument)
+
+
+def check_header(name: str, value: str) -> str:
+    if not (value.isascii() and value.isprintable()):
+        raise ValueError(f"{name} may contain only printable ASCII characters")
+    return value
+
+
+def read_token(path: str) -> str:
+    return check_header(path, Path(path).read_text(encoding="utf-8").strip())
+
+
+def parse_urls(urls: str | Sequence[str] | None, needs_tls: bool) -> list[SplitResult]:
+    if urls is None:
+        urls = setting(None, "URL")
+        if not urls and setting(None, "ENDPOINTS"):
+            raise ValueError("RAFTBOARD_ENDPOINTS names gRPC ports: set RAFTBOARD_URL to the nodes' HTTP URLs")
+        urls = urls or f"{'https' if needs_tls else 'http'}://127.0.0.1:8972"
+    texts = urls.split(",") if isinstance(urls, str) else urls
+    parsed = [urlsplit(check_header("url", text.strip().rstrip("/"))) for text in texts]
+    if not parsed:
+        raise ValueError("give at least one URL")
+    for url in parsed:
+        if "@" in url.netloc:
+            raise ValueError("a URL cannot hold a credential: pass it as token")
+        if url.scheme not in ("http", "https") or not url.hostname or url.port == 0 or url.query or url.fragment:
+            raise ValueError(f"{url.geturl()!r} is not a node's URL: write it like http://127.0.0.1:8972")
+        if needs_tls and url.scheme == "http":
+            raise ValueError(f"{url.geturl()} does not use TLS: write https, or leave out cacert and cert")
+    return parsed
+
+
+def tls_context(cacert: str, cert: str, key_file: str) -> ssl.SSLContext:
+    try:
+        context = ssl.create_default_context(cafile=cacert or None)
+        if cert:
+            context.load_cert_chain(cert, key_file or None)
+    except OSError as error:
+        raise ValueError(f"check the files {cacert=}, {cert=} and {key_file=}: {error}") from error
+    return context
+
+
+def default_timeout() -> float:
+    text = setting(None, "TIMEOUT") or "10s"
+    if not re.fullmatch(f"(?:{_DURATION})+", text):
+        raise ValueError(f"RAFTBOARD_TIMEOUT is {text!r}: write a duration such as 30s or 1m30s")
+    return sum(float(number) * _SECONDS[unit] for number, unit in re.findall(_DURATION, text))
+
+
+def system_user() -> str:
+    """Make a principal's name of the user's, as the command line does."""
+    try:
+        user = re.split(r"[/\\]", getpass.getuser())[-1].lower()
+    except (KeyError, OSError):  # A container's user often has no name.
+        user = ""
+    return re.sub(r"[^a-z0-9_-]", "-", user).lstrip("-_0123456789")[:48] or "anonymous"
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"

@@ -1,0 +1,150 @@
+"""The background thread that does all network I/O, and the two ways to wait for it.
+
+Every public method is written once, as a coroutine that runs in the caller's thread and awaits only
+its Runner. The asyncio runner suspends it. The blocking runner never does, so `drive` can run it
+without an event loop. User code never runs on the engine, and so cannot hold up a lease's renewal.
+"""
+
+import asyncio
+import atexit
+import concurrent.futures
+import logging
+import os
+import random
+import selectors
+import threading
+import time
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import Any, TypeVar, cast
+
+T = TypeVar("T")
+Coro = Coroutine[Any, Any, T]
+
+PARTING_TIME = 3.0  # How long a caller that is leaving waits for its clean-up.
+
+log = logging.getLogger("raftboard")
+_jitter = random.SystemRandom()  # The program's seeded random numbers stay untouched.
+
+
+def now() -> float:
+    """A monotonic clock that, where possible, also counts the time for which the machine slept."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
+
+
+def backoff(failures: int) -> float:
+    return min(0.05 * 2.0 ** min(failures, 5), 1.0) * _jitter.uniform(0.5, 1)
+
+
+class Engine:
+    """An event loop on a daemon thread. A process has one."""
+
+    def __init__(self) -> None:
+        # A forked child would share an epoll set with its parent, and could remove the parent's sockets from it.
+        polls = hasattr(selectors, "PollSelector")
+        self.loop = asyncio.SelectorEventLoop(selectors.PollSelector()) if polls else asyncio.new_event_loop()
+        self.cleanups: set[concurrent.futures.Future[Any]] = set()
+        threading.Thread(target=self.loop.run_forever, name="raftboard", daemon=True).start()
+
+    def clean_up(self, work: Coro[T]) -> concurrent.futures.Future[T]:
+        """Start work that must outlive its caller. The process waits briefly for it when it exits."""
+        future = asyncio.run_coroutine_threadsafe(work, self.loop)
+        self.cleanups.add(future)
+        future.add_done_callback(self.cleanups.discard)
+        return future
+
+
+_lock = threading.Lock()
+_engine: Engine | None = None
+
+
+def engine() -> Engine:
+    global _engine
+    with _lock:
+        _engine = _engine or Engine()
+        return _engine
+
+
+def _after_fork() -> None:
+    global _lock, _engine
+    if _engine:  # The parent's tasks never finish here, and that is no error.
+        _engine.loop.set_exception_handler(lambda loop, context: None)
+    _lock, _engine = threading.Lock(), None
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
+
+
+@atexit.register
+def _finish_cleanups() -> None:
+    if _engine:
+        concurrent.futures.wait(_engine.cleanups.copy(), PARTING_TIME)
+
+
+async def first(*rivals: Coro[T]) -> T:
+    """Return the result of the coroutine that ends first, after the others have been cancelled."""
+    tasks = [asyncio.create_task(rival) for rival in rivals]
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        return next(task for task in tasks if task.done()).result()
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def linger(future: concurrent.futures.Future[Any], timeout: float | None) -> None:
+    """Wait for a clean-up without ever cancelling it."""
+    with suppress(TimeoutError):
+        await asyncio.wait_for(asyncio.shield(asyncio.wrap_future(future)), timeout)
+
+
+class Runner:
+    """Waits for the engine under asyncio."""
+
+    async def __call__(self, work: Coro[T]) -> T:
+        return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, engine().loop))
+
+    async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Run a long computation without blocking an event loop."""
+        return await asyncio.to_thread(function, *arguments)
+
+    async def parallel(self, count: int, job: Callable[[], Coro[None]]) -> None:
+        async with asyncio.TaskGroup() as group:
+            for _ in range(count):
+                group.create_task(job())
+
+
+class BlockingRunner(Runner):
+    """Waits for the engine by blocking the calling thread."""
+
+    async def __call__(self, work: Coro[T]) -> T:
+        future = asyncio.run_coroutine_threadsafe(work, engine().loop)
+        try:
+            return future.result()
+        finally:
+            future.cancel()  # Ctrl-C ends the request too.
+
+    async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
+        return function(*arguments)
+
+    async def parallel(self, count: int, job: Callable[[], Coro[None]]) -> None:
+        threads = [threading.Thread(target=lambda: drive(job()), daemon=True) for _ in range(count - 1)]
+        for thread in threads:
+            thread.start()
+        try:
+            await job()
+        finally:
+            for thread in threads:
+                thread.join()
+
+
+def drive(work: Coro[T]) -> T:
+    """Run a coroutine that awaits only a BlockingRunner."""
+    try:
+        work.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    work.close()
+    raise TypeError("Board cannot wait for a coroutine: use AsyncBoard")

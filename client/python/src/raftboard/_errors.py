@@ -1,0 +1,74 @@
+"""Refusals and failures. Conflicts and claims that were not granted are values instead."""
+
+from typing import Self
+
+from ._records import Object
+
+
+class Error(Exception):
+    """A call failed. Compare `code`, never the text. `json` is the whole problem document."""
+
+    def __init__(self, problem: Object) -> None:
+        super().__init__(problem)
+        self.json = problem
+        self.code: str = problem.get("code") or problem.get("outcome", "")
+        self.message: str = problem.get("message", "")
+        self.hint: str = problem.get("hint", "")
+
+    @classmethod
+    def make(cls, code: str, message: str, hint: str, **more: object) -> Self:
+        return cls({"code": code, "message": message, "hint": hint, **more})
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}" + (f" ({self.hint})" if self.hint else "")
+
+
+class NotFound(Error):
+    """The board, or something that the call names, does not exist."""
+
+
+class Forbidden(Error):
+    """The credential is missing or invalid, or its roles and scopes do not allow the call."""
+
+
+class Gone(Error):
+    """The revision was compacted, or the board was replaced."""
+
+
+class LeaseLost(Error):
+    """The caller does not hold the lease, or can no longer be sure of it."""
+
+
+class RateLimited(Error):
+    """The call met a limit that passes with time."""
+
+    @property
+    def retry_after(self) -> float:
+        """The seconds that the node asked the caller to wait."""
+        return float(self.json.get("retry_after_ms", 0)) / 1000
+
+
+class Unavailable(Error):
+    """No node answered in time. This is always either NotDone or UnknownOutcome."""
+
+
+class NotDone(Unavailable):
+    """The request changed nothing, so it is safe to repeat."""
+
+
+class UnknownOutcome(Unavailable):
+    """The write may have been applied, or may still be."""
+
+    @property
+    def idempotency_key(self) -> str | None:
+        """Repeat the call with this key within an hour, and it is still applied only once."""
+        return self.json.get("idempotency_key")
+
+
+_BY_STATUS = {401: Forbidden, 403: Forbidden, 404: NotFound, 410: Gone, 429: RateLimited}
+
+
+def refusal(problem: Object) -> Error:
+    if problem.get("code") in ("lease_expired", "stale_lease", "no_lease", "not_holder"):
+        return LeaseLost(problem)
+    return _BY_STATUS.get(problem.get("status", 0), Error)(problem)

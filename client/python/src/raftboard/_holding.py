@@ -1,0 +1,243 @@
+"""Getting, renewing and giving back leases on the engine, where a caller's cancellation cannot cut it short."""
+
+import asyncio
+import secrets
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
+
+from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._records import Object, millis
+from ._session import Request, Session, get, post
+
+MAX_WAIT = 600.0  # Of one request.
+CLEANUP_TIME = 60.0
+MAX_REASON_BYTES = 512
+
+
+def failure_reason(cause: str | BaseException) -> str:
+    text = cause if isinstance(cause, str) else f"{type(cause).__name__}: {cause}"
+    return text.replace("\0", "").encode(errors="replace")[:MAX_REASON_BYTES].decode(errors="ignore")
+
+
+def retry_delay(grant: Object) -> float:
+    """Delay a failed item for longer after each attempt. A key that serves as a lock is free at once."""
+    posted = "input" in grant or "input_gone" in grant
+    return min(2.0 ** min(grant["attempt"] - 1, 16), 300) if posted else 0
+
+
+class Hold:
+    """One lease, which is renewed until it ends."""
+
+    def __init__(self, session: Session, grant: Object, sent: float, renewal: Request) -> None:
+        self.session, self.grant = session, grant
+        self.ttl: float = grant["ttl_ms"] / 1000
+        self.renewed = sent  # The board began to count after this moment.
+        self.ended = ""  # How the holder ended it.
+        self.ending = False
+        self.over = asyncio.Event()
+        self._loss: LeaseLost | None = None
+        self._renewal = replace(renewal, key="", renews=self.ttl)
+        self._keeper: asyncio.Task[None] | None = None
+
+    def loss(self) -> LeaseLost | None:
+        """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
+        if self.ended:
+            return None
+        if not self._loss and now() >= self.renewed + self.ttl:
+            message = f"no node renewed the lease of {self.grant['key']} for {self.ttl:g} s"
+            self._loss = LeaseLost.make("lease_expired", message, "stop the work, and claim again")
+        return self._loss
+
+    async def start(self) -> None:
+        if now() - self.renewed > self.ttl / 3:  # After a wait, the age of the grant is unknown.
+            await self._renew()
+        self._keeper = asyncio.create_task(self._keep())
+
+    async def _renew(self) -> None:
+        sent = now()
+        await self.session.send(self._renewal)
+        self.renewed = sent
+
+    async def _keep(self) -> None:
+        while not self.loss():
+            try:
+                async with asyncio.timeout(self.renewed + self.ttl - now()):
+                    await asyncio.sleep(max(self.renewed + self.ttl / 3 - now(), min(self.ttl / 10, 1)))
+                    await self._renew()
+            except (Unavailable, RateLimited, TimeoutError):
+                continue
+            except Error as error:
+                if not self.ending:  # Otherwise the holder's own request may have ended the lease.
+                    self._loss = LeaseLost(error.json)
+        self.over.set()
+
+    async def finish(self, request: Request, how: str) -> Object:
+        """Send the request even if the lease seems lost, because only the board knows."""
+        self.ending = True
+        try:
+            answer = await self.session.send(request)
+        except LeaseLost as error:
+            self._loss = error
+            self.over.set()
+            raise
+        finally:
+            self.ending = False
+        if answer["outcome"] == "ok":
+            await self.stop(how)
+        return answer
+
+    async def stop(self, how: str = "") -> None:
+        self.ended = self.ended or how
+        self.over.set()
+        if self._keeper:
+            self._keeper.cancel()
+
+
+class Claim:
+    """One attempt to get leases, and all that it leaves on the board."""
+
+    def __init__(self, session: Session, **body: object) -> None:
+        self.session, self.body = session, body
+        self.answer: Object = {}
+        self.holds: list[Hold] = []
+        self.delivered = False  # The user's code has got the leases, so the attempt counts.
+        self._refused_release: LeaseLost | None = None
+        self._asking: asyncio.Task[None] | None = None
+        self._unanswered: Request | None = None
+        self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
+
+    @asynccontextmanager
+    async def scope(self, run: Runner) -> AsyncIterator[None]:
+        """Give back what is left when the block ends. This alone runs in the caller's thread."""
+        cause: BaseException | None = None
+        try:
+            yield
+        except BaseException as error:
+            cause = error
+            raise
+        finally:
+            loss = None
+            if self.session.engine is engine():  # A forked child leaves its parent's leases alone.
+                loss = next(filter(None, (hold.loss() for hold in self.holds)), None)
+                closing = self.session.clean_up(self.close(cause))
+                if not isinstance(cause, GeneratorExit | Unavailable):
+                    await run(linger(closing, PARTING_TIME if cause or loss else self.session.config.timeout))
+        loss = loss or self._refused_release
+        if loss:
+            raise loss
+
+    async def acquire(self, wait: float = 0) -> None:
+        """Ask, and if that fails, wait in line."""
+        if not wait >= 0:
+            raise ValueError("wait must be 0 or more seconds")
+        deadline, failures = now() + wait, 0
+        self._asking = asyncio.create_task(self._ask())
+        await asyncio.shield(self._asking)  # `close` needs the answer.
+        while not self.holds and self.answer["outcome"] != "done" and (left := deadline - now()) > 0:
+            try:
+                await self._wait(min(left, MAX_WAIT))
+            except Error as error:
+                if not isinstance(error, LeaseLost) and error.code not in ("limit_waits", "loop_ended"):
+                    raise
+                if error.code != "limit_waits":
+                    await self._close_loop()
+            if not self.holds and self.answer["outcome"] != "done":
+                await asyncio.sleep(min(backoff(failures), deadline - now()))
+                failures += 1
+        await asyncio.gather(*(hold.start() for hold in self.holds))
+
+    async def _ask(self) -> None:
+        request = post("claims", **self.body)
+        try:
+            await self._request(request)
+        except UnknownOutcome as error:
+            self._unanswered = replace(request, key=error.idempotency_key)
+            raise
+
+    async def _wait(self, wait: float) -> None:
+        await self._open_loop()
+        try:
+            # After a failover the board may begin the wait anew.
+            async with asyncio.timeout(wait + PARTING_TIME):
+                await self._request(
+                    replace(post("claims", **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
+                )
+        except TimeoutError:
+            await self._close_loop()
+            self.answer = {"outcome": "timeout"}
+        if self.holds:
+            self._loop = ""  # It expires after its leases, which may be handed to another process.
+
+    async def _request(self, request: Request) -> None:
+        sent = now()
+        self.answer = await self.session.send(request)
+        if self.answer["outcome"] == "ok":
+            self.holds = [self._hold(grant, sent) for grant in self.answer.get("results", [self.answer])]
+
+    def _hold(self, grant: Object, sent: float) -> Hold:
+        return Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
+
+    def _release(self, grant: Object, cause: BaseException | None) -> Request:
+        path = f"claims/{grant['lease']}"
+        if self.delivered and isinstance(cause, Exception):
+            return post(f"{path}/fail", reason=failure_reason(cause), retry_after_ms=millis(retry_delay(grant)))
+        return post(f"{path}/release", refund=cause is not None or not self.delivered)
+
+    async def _open_loop(self) -> None:
+        if not self._loop:
+            self._loop = (await self.session.send(post("loops", nonce=secrets.token_hex(12), label="claim")))["loop"]
+
+    async def _close_loop(self) -> None:
+        """Closing ends the loop's waits and leases, but only a release refunds the attempt."""
+        if not self._loop:
+            return
+        try:
+            for row in (await self.session.send(get(f"loops/{self._loop}")))["claims"]:
+                if "lease" in row:
+                    with suppress(LeaseLost):
+                        await self.session.send(post(f"claims/{row['lease']}/release", refund=True))
+            await self.session.send(Request("DELETE", f"loops/{self._loop}"))
+        except Error as error:
+            if error.code not in ("loop_ended", "not_found"):
+                raise
+        self._loop = ""
+
+    async def close(self, cause: BaseException | None) -> None:
+        if self._asking:
+            await asyncio.gather(self._asking, return_exceptions=True)
+        for hold in self.holds:
+            await hold.stop()
+        deadline = now() + CLEANUP_TIME
+        while True:
+            try:
+                return await self._give_back(cause)
+            except Error as error:
+                if not isinstance(error, Unavailable | RateLimited) or now() > deadline:
+                    log.warning("a lease could not be given back, and will expire instead: %s", error)
+                    return
+            await asyncio.sleep(1)
+
+    async def _give_back(self, cause: BaseException | None) -> None:
+        if self._unanswered:
+            with suppress(LeaseLost):
+                await self._request(self._unanswered)
+            self._unanswered = None
+        for hold in self.holds:
+            if not hold.ended:
+                try:
+                    await hold.finish(self._release(hold.grant, cause), "" if hold.loss() else "given_back")
+                except LeaseLost as error:
+                    self._refused_release = error
+        await self._close_loop()
+
+
+class AdoptedClaim(Claim):
+    """A lease that was claimed elsewhere. Its body is the handle."""
+
+    async def _ask(self) -> None:
+        sent = now()
+        answer = await self.session.send(replace(post(f"claims/{self.body['lease']}/heartbeat"), key=""))
+        self.answer = {"ttl_ms": answer["expires_in_ms"], **answer, **self.body}
+        self.holds = [self._hold(self.answer, sent)]

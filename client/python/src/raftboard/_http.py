@@ -1,0 +1,134 @@
+"""HTTP/1.1 over kept-alive connections, since the standard library has no client for asyncio."""
+
+import asyncio
+import re
+from typing import NamedTuple, cast
+from urllib.parse import SplitResult
+
+from ._config import Config
+from ._engine import now
+
+IDLE_TIME = 30.0  # Nodes close an idle connection after two minutes.
+MAX_IDLE = 64
+PROBE_TIME = 2.0
+
+
+class NotANode(OSError):
+    """Something else than a node's HTTP port answered."""
+
+
+class Response(NamedTuple):
+    status: int
+    headers: dict[str, str]
+    body: bytes
+
+
+class Connection(asyncio.Protocol):
+    """Unlike a StreamWriter, this sends nothing when a forked child collects it."""
+
+    def __init__(self) -> None:
+        self.reader = asyncio.StreamReader()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+
+    def data_received(self, data: bytes) -> None:
+        self.reader.feed_data(data)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self.reader.feed_eof()
+
+    async def read_response(self) -> Response:
+        if await self.reader.readexactly(7) != b"HTTP/1.":
+            raise NotANode("this is not an HTTP port")
+        head = (await self.reader.readuntil(b"\r\n\r\n")).decode("latin-1")
+        status = int(head[2:5])
+        if status < 200:
+            return await self.read_response()
+        headers = {name.lower(): value.strip() for name, value in re.findall(r"\n([^:\r]+):(.*)", head)}
+        if headers.get("transfer-encoding", "").lower() == "chunked":
+            body = await self._read_chunks()
+        elif "content-length" in headers:
+            body = await self.reader.readexactly(int(headers["content-length"]))
+        else:
+            body = await self.reader.read()
+        if head[0] == "0" or headers.get("connection", "").lower() == "close":
+            self.transport.abort()
+        return Response(status, headers, body)
+
+    async def _read_chunks(self) -> bytes:
+        chunks = []
+        while size := int((await self.reader.readuntil(b"\r\n")).partition(b";")[0], 16):
+            chunks.append((await self.reader.readexactly(size + 2))[:-2])
+        while await self.reader.readuntil(b"\r\n") != b"\r\n":
+            pass  # Skip the trailers.
+        return b"".join(chunks)
+
+
+class Node:
+    """The connections to one URL."""
+
+    def __init__(self, url: SplitResult, config: Config) -> None:
+        self.url = url
+        self._tls = config.tls if url.scheme == "https" else None
+        self._server_name = (config.server_name or url.hostname) if self._tls else None
+        self._idle: dict[Connection, asyncio.TimerHandle] = {}
+        self._heard = 0.0
+        self._probe: asyncio.Task[bool] | None = None
+
+    async def connect(self) -> Connection:
+        while self._idle:
+            connection, timer = self._idle.popitem()
+            timer.cancel()
+            if not (connection.transport.is_closing() or connection.reader.at_eof()):
+                return connection
+        port = self.url.port or (443 if self._tls else 80)
+        _, connection = await asyncio.get_running_loop().create_connection(
+            Connection, self.url.hostname or "", port, ssl=self._tls, server_hostname=self._server_name
+        )
+        return connection
+
+    async def exchange(
+        self, connection: Connection, method: str, target: str, headers: dict[str, str], body: bytes
+    ) -> Response:
+        headers = {"Host": self.url.netloc, "Content-Length": str(len(body)), **headers}
+        head = "".join(f"{name}: {value}\r\n" for name, value in headers.items() if value)
+        try:
+            connection.transport.write(f"{method} {self.url.path}{target} HTTP/1.1\r\n{head}\r\n".encode() + body)
+            response = await connection.read_response()
+        except BaseException as error:
+            connection.transport.abort()
+            if isinstance(error, EOFError | ValueError | asyncio.LimitOverrunError):
+                raise ConnectionError("the answer broke off") from error
+            raise
+        self._heard = now()
+        self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_TIME, self._drop, connection)
+        if len(self._idle) > MAX_IDLE:
+            self._drop(connection)
+        return response
+
+    async def raise_when_hung(self, headers: dict[str, str]) -> Response:
+        """Tell a hung node from a long wait. All waits at this node share one probe."""
+        while True:
+            await asyncio.sleep(PROBE_TIME)
+            if now() - self._heard >= PROBE_TIME:
+                if not self._probe or self._probe.done():
+                    self._probe = asyncio.create_task(self._responds(headers))
+                if not await asyncio.shield(self._probe):
+                    raise TimeoutError
+
+    async def _responds(self, headers: dict[str, str]) -> bool:
+        try:
+            async with asyncio.timeout(PROBE_TIME):
+                await self.exchange(await self.connect(), "GET", "/v1/whoami", headers, b"")
+        except OSError:
+            return False
+        return True
+
+    def _drop(self, connection: Connection) -> None:
+        self._idle.pop(connection).cancel()
+        connection.transport.abort()
+
+    def close_idle(self) -> None:
+        for connection in list(self._idle):
+            self._drop(connection)

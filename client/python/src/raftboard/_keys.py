@@ -1,0 +1,129 @@
+"""Reads and writes of keys."""
+
+import inspect
+from collections.abc import AsyncIterator, Callable, Sequence
+from copy import deepcopy
+from typing import Any, Literal
+
+from ._client import Client
+from ._errors import NotFound
+from ._records import Entry, Object, Result, encode
+from ._session import Request, get, post
+
+MUTATE_ATTEMPTS = 4
+
+
+class KeyCalls(Client):
+    async def get(self, key: str, *, at_rev: int | None = None, stale: bool = False) -> Entry | None:
+        """Read a key, or "KEY@VERSION". A missing or deleted key gives None."""
+        entry, _ = await self._read(key, at_rev=at_rev, stale=stale)
+        return entry
+
+    async def _read(self, key: str, **query: Any) -> tuple[Entry | None, int]:
+        try:
+            entry = Entry.parse(await self._send(get(f"keys/{key}", **query)))
+        except NotFound as error:
+            if "key" not in error.json:  # The board itself is missing.
+                raise
+            return None, error.json.get("version", 0)
+        return entry, entry.version
+
+    async def keys(self, pattern: str = "**", *, at_rev: int | None = None) -> AsyncIterator[str]:
+        """Iterate over the names of keys, all at one revision."""
+        async for row in self._rows(
+            get("keys", pattern=pattern, at_rev=at_rev, limit=1000), "keys", "cursor", "cursor"
+        ):
+            yield row["key"]
+
+    async def entries(self, pattern: str, *, at_rev: int | None = None) -> AsyncIterator[Entry]:
+        """Iterate over values, all at one revision. An append key gives each of its items."""
+        request = get("keys", pattern=pattern, at_rev=at_rev, values=True, limit=1000)
+        async for row in self._rows(request, "keys", "cursor", "cursor"):
+            yield Entry.parse(row)
+
+    async def history(self, key: str) -> AsyncIterator[Entry]:
+        """Iterate over the versions that the board keeps of a key, newest first."""
+        before = None
+        while True:
+            page = await self._send(get(f"history/{key}", before_version=before))
+            for row in page["versions"]:
+                yield Entry.parse(row)
+                before = row["version"]
+            if not page["has_more"]:
+                return
+
+    async def set(
+        self,
+        key: str,
+        value: Any,
+        *,
+        if_version: int | Literal["*"] = 0,
+        summary: str | None = None,
+        source: str | None = None,
+        cites: Sequence[str] = (),
+        lease: str | None = None,
+        for_claim: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> Result:
+        """Create a key, or replace the version that you read. The result is false after a conflict.
+
+        With a handle in `lease`, the write happens only while you hold that lease. With one in
+        `for_claim`, the next holder of that item is told of this partial work.
+        """
+        query = dict(
+            if_version=if_version, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim
+        )
+        return await self._write(Request("PUT", f"keys/{key}", encode(value), query, key=idempotency_key or None))
+
+    async def append(
+        self,
+        key: str,
+        value: Any,
+        *,
+        unique: bool = False,
+        summary: str | None = None,
+        source: str | None = None,
+        cites: Sequence[str] = (),
+        lease: str | None = None,
+        for_claim: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> Result:
+        """Add an item to a key. `lease` and `for_claim` work as in `set`."""
+        query = dict(unique=unique, summary=summary, source=source, cite=cites, lease=lease, for_claim=for_claim)
+        return await self._write(Request("POST", f"append/{key}", encode(value), query, key=idempotency_key or None))
+
+    async def delete(
+        self, key: str, *, if_version: int | None = None, lease: str | None = None, idempotency_key: str | None = None
+    ) -> Result:
+        """Delete a key. The result is false after a conflict."""
+        query = dict(if_version=if_version, lease=lease)
+        return await self._write(Request("DELETE", f"keys/{key}", query=query, key=idempotency_key or None))
+
+    async def txn(
+        self,
+        ops: Sequence[Object],
+        *,
+        guards: Sequence[Object] = (),
+        lease: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> Result:
+        """Apply all operations or none. `raftboard txn --help` describes operations and guards."""
+        body = encode({"guards": guards, "ops": ops})
+        return await self._write(Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None))
+
+    async def mutate(self, key: str, change: Callable[[Any], Any], *, default: Any = None) -> Result:
+        """Replace a value by `change(value)`. For a missing key, `change` gets a copy of `default`.
+
+        After a conflict it reads again, up to three times. It reports the fourth conflict to the
+        orchestrator and returns it as a false result. A true result has the new `value`.
+        """
+        for _ in range(MUTATE_ATTEMPTS):
+            entry, version = await self._read(key)
+            value = change(entry.value if entry else deepcopy(default))
+            if inspect.isawaitable(value):
+                value = await value
+            result = await self.set(key, value, if_version=version)
+            if result.outcome != "conflict":
+                return Result.parse(result.json | {"value": value}) if result else result
+        await self._send(post(f"report-conflict/{key}", version=result.version, attempts=MUTATE_ATTEMPTS))
+        return result

@@ -1,0 +1,133 @@
+"""A lease as its holder sees it."""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from ._engine import Runner, engine
+from ._errors import Error, Gone, LeaseLost
+from ._holding import Hold, failure_reason, retry_delay
+from ._records import Object, Result, encode, given, millis
+from ._session import Request, post
+
+
+class Grant:
+    """The answer to a claim or a lock. It is false if it was not granted, and `outcome` says why."""
+
+    def __init__(self, answer: Object, hold: Hold | None) -> None:
+        self._hold = hold
+        self.json = answer
+        self.outcome: str = answer["outcome"]
+        self.key: str = answer.get("key", "")
+        self.holder: str = answer.get("holder", "")
+        self.generation: int = answer.get("generation", 0)
+        self.version: int = answer.get("version", 0)
+
+    def __bool__(self) -> bool:
+        return self._hold is not None
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.key!r} outcome={self.outcome} generation={self.generation}>"
+
+    @property
+    def _held(self) -> Hold:
+        if not self._hold:
+            raise LeaseLost.make(
+                "no_lease", f"the claim's outcome was {self.outcome}", "test it with `if lease:` first"
+            )
+        if self._hold.session.engine is not engine():
+            raise RuntimeError("this lease belongs to the parent process: pass its handle to board.adopt")
+        return self._hold
+
+    @property
+    def lost(self) -> bool:
+        """Whether the board refused a renewal, or none succeeded for the duration of the lease."""
+        return self._held.loss() is not None
+
+    def check(self) -> None:
+        """Raise LeaseLost if the lease is lost or was not granted. This sends no request."""
+        if loss := self._held.loss():
+            raise loss
+
+
+class ItemGrant(Grant):
+    @property
+    def handle(self) -> str:
+        """The name of this lease for every client, face and node."""
+        return str(self.json.get("lease") or self._held.grant["lease"])
+
+    @property
+    def attempt(self) -> int:
+        """The number of this attempt at the item, from 1."""
+        return int(self._claimed["attempt"])
+
+    @property
+    def input(self) -> Any:
+        """The value with which the item was posted, or None if it was not posted."""
+        if "input_gone" in self._claimed:
+            raise Gone.make("compacted", f"the input of {self.key} is gone", "write checkpoints to another key")
+        return self._claimed.get("input")
+
+    @property
+    def _claimed(self) -> Object:
+        if self.handle and "attempt" not in self.json:
+            raise AttributeError("an adopted lease has no input or attempt: pass them along with the handle")
+        return self.json
+
+
+class AsyncGrant(Grant):
+    def __init__(self, answer: Object, hold: Hold | None, run: Runner) -> None:
+        super().__init__(answer, hold)
+        self._run = run
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Wait until the lease is lost or ended, or the time is up. Return whether it is lost."""
+        with suppress(TimeoutError):
+            await self._run(asyncio.wait_for(self._held.over.wait(), timeout))
+        return self.lost
+
+
+class AsyncLease(ItemGrant, AsyncGrant):
+    """A lease that is renewed in the background. It is false if the claim was not granted."""
+
+    async def complete(
+        self,
+        result: Any = None,
+        *,
+        results_key: str | None = None,
+        cites: Sequence[str] = (),
+        idempotency_key: str | None = None,
+    ) -> Result:
+        """Mark the item as done, and store the result under its key or under `results_key`."""
+        body = encode({"result": result} | given(results_key=results_key, cites=cites))
+        return await self._finish(
+            Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None), "done"
+        )
+
+    async def fail(
+        self, reason: str | BaseException, *, retry_after: float | None = None, park: bool = False
+    ) -> Result:
+        """Give the item back, or park it. By default its delay doubles with each attempt, from 1 s to 5 min."""
+        if retry_after is None and not park:
+            retry_after = retry_delay(self.json)
+        request = post(
+            f"claims/{self.handle}/fail", reason=failure_reason(reason), retry_after_ms=millis(retry_after), park=park
+        )
+        return await self._finish(request, "failed")
+
+    async def release(self, *, refund: bool = False) -> Result:
+        """Give the lease back. With `refund`, this attempt does not count."""
+        return await self._finish(post(f"claims/{self.handle}/release", refund=refund), "given_back")
+
+    async def detach(self) -> str:
+        """Stop renewing the lease without ending it, and return its handle for whoever continues."""
+        self.check()
+        await self._run(self._held.stop("detached"))
+        return self.handle
+
+    async def _finish(self, request: Request, how: str) -> Result:
+        result = Result.parse(await self._run(self._held.finish(request, how)))
+        if not result:  # A hook can answer with a conflict.
+            raise Error(result.json)
+        return result

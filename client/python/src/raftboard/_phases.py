@@ -1,0 +1,153 @@
+"""Phases and their locks."""
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import replace
+from typing import Any, Literal
+
+from ._client import Client
+from ._engine import now
+from ._holding import Claim, Hold
+from ._lease import AsyncGrant
+from ._records import Object, Phase, Result, millis
+from ._session import Request, Session, get, post
+from ._watch import POLL_TIME
+
+MAX_INPUTS = 64
+
+Strategy = Literal["merge", "local", "remote", "escalate"]
+
+
+class PhaseClaim(Claim):
+    """A lock has its own loop, because two threads that shared one would both be granted it."""
+
+    def __init__(self, session: Session, phase: str, ttl: float | None) -> None:
+        super().__init__(session, ttl_ms=millis(ttl))
+        self.phase = phase
+        self._query: Object = {}
+
+    def request(self, verb: str, **body: Any) -> Request:
+        return replace(post(f"phases/{self.phase}/{verb}", **body), query=self._query)
+
+    async def _ask(self) -> None:
+        await self._open_loop()
+        self._query = {"loop": self._loop}
+        await self._request(self.request("lock", **self.body))
+
+    def _hold(self, grant: Object, sent: float) -> Hold:
+        return Hold(self.session, grant, sent, self.request("renew", generation=grant["generation"], **self.body))
+
+    def _release(self, grant: Object, cause: BaseException | None) -> Request:
+        return self.request("unlock", generation=grant["generation"])
+
+
+class AsyncPhaseLock(AsyncGrant):
+    """The lock of a phase, which is renewed in the background. It is false if it was not granted."""
+
+    def __init__(self, board: "PhaseCalls", claim: PhaseClaim) -> None:
+        super().__init__(claim.answer, claim.holds[0] if claim.holds else None, board._run)
+        self._board, self._claim = board, claim
+        self._version_read = self.version
+
+    async def write(self, patch: Object, *, version_read: int | None = None, delete_keys: Sequence[str] = ()) -> Result:
+        """Change top-level keys. `version_read` defaults to the version that this lock last saw or wrote."""
+        version = self._version_read if version_read is None else version_read
+        result = await self._board._write(
+            await self._request("write", patch=patch, version_read=version, delete_keys=delete_keys)
+        )
+        if result:
+            self._version_read = result.version
+        return result
+
+    async def complete(self) -> Result:
+        """Complete the phase, which ends the lock. The result is false while expected keys are missing."""
+        request = await self._request("complete")
+        return Result.parse(await self._run(self._held.finish(request, "done")))
+
+    async def _request(self, verb: str, **body: Any) -> Request:
+        generation = self._held.grant["generation"]
+        return self._claim.request(
+            verb, generation=generation, inputs=await self._board._inputs(self._claim.phase), **body
+        )
+
+
+class PhaseCalls(Client):
+    async def define_phase(
+        self, phase: str, *, needs: Sequence[str] = (), expect: Mapping[str, str] | None = None, strict: bool = False
+    ) -> Result:
+        """Define a phase. `expect` maps the keys that its completion requires to JSON types."""
+        expected = [{"key": key, "type": kind} for key, kind in (expect or {}).items()]
+        return await self._write(
+            post("phases", phases=[{"id": phase, "dependencies": needs, "expected_data": expected, "strict": strict}])
+        )
+
+    async def phases(self) -> AsyncIterator[Object]:
+        """Iterate over the phases, without their data."""
+        async for row in self._rows(get("phases"), "phases"):
+            yield row
+
+    async def read_phase(self, phase: str, *, wait: float = 0) -> Phase | None:
+        """Read a phase, or with `wait`, wait for its completion. It gives None if the phase is not ready.
+
+        Without `wait`, its owner and supervisors also get an unfinished phase.
+        """
+        deadline = now() + wait
+        while True:
+            poll = wait and max(0.001, min(POLL_TIME, deadline - now()))
+            answer = await self._send(replace(get(f"phases/{phase}", wait_ms=millis(poll)), wait=poll))
+            if answer.get("outcome", "ok") == "ok":
+                if answer["status"] == "completed":
+                    self._session.phases_read[phase] = answer["version"]
+                return Phase.parse(answer)
+            if now() >= deadline:
+                return None
+
+    async def write_phase(
+        self, phase: str, patch: Object, *, version_read: int, delete_keys: Sequence[str] = (), complete: bool = False
+    ) -> Result:
+        """Change top-level keys without holding the lock. The result is false if others changed or hold them."""
+        inputs = await self._inputs(phase)
+        return await self._write(
+            post(
+                f"phases/{phase}/write",
+                patch=patch,
+                version_read=version_read,
+                delete_keys=delete_keys,
+                complete=complete,
+                inputs=inputs,
+            )
+        )
+
+    async def resolve_phase(
+        self, phase: str, strategy: Strategy, local: Object, *, version_read: int, version_seen: int
+    ) -> Result:
+        """Resolve a conflict. `version_seen` is the version that the conflict named."""
+        return await self._write(
+            post(
+                f"phases/{phase}/resolve",
+                strategy=strategy,
+                local=local,
+                version_read=version_read,
+                version_seen=version_seen,
+            )
+        )
+
+    async def reopen_phase(self, phase: str) -> Result:
+        """Reopen a completed phase, which marks the phases that were built from it as stale."""
+        return await self._write(post(f"phases/{phase}/reopen"))
+
+    @asynccontextmanager
+    async def lock_phase(self, phase: str, *, ttl: float | None = None) -> AsyncIterator[AsyncPhaseLock]:
+        """Hold a phase's lock for the length of a `with` block. Test it with `if`, as with `claim`."""
+        claim = PhaseClaim(self._session, phase, ttl)
+        async with claim.scope(self._run):
+            await self._run(claim.acquire())
+            yield AsyncPhaseLock(self, claim)
+
+    async def _inputs(self, phase: str) -> list[Object]:
+        """Name the versions that this client has read, so that the board can tell when a phase is stale."""
+        read = self._session.phases_read.copy()
+        if len(read) > MAX_INPUTS:
+            needs = [need async for row in self.phases() if row["id"] == phase for need in row.get("dependencies", ())]
+            read = {need: read[need] for need in needs if need in read}
+        return [{"phase": name, "version": version} for name, version in read.items()]

@@ -1,0 +1,252 @@
+"""Failover and exactly-once retries. The coroutines of this module run on the engine."""
+
+import asyncio
+import json
+import secrets
+import ssl
+from concurrent.futures import Future
+from contextlib import nullcontext, suppress
+from dataclasses import dataclass, field
+from typing import Any
+from urllib.parse import quote, urlencode
+
+from ._config import Config, check_header, read_token
+from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
+from ._errors import Error, NotDone, UnknownOutcome, refusal
+from ._http import Node, NotANode, Response
+from ._lanes import Lane
+from ._records import Object, encode, given
+
+FIRST_TRY = 2.0  # Doubles after each try that runs out of time.
+MAX_IN_FLIGHT = 64
+MAX_BODY_BYTES = 4 << 20
+LANES_PER_REQUEST = 256
+
+# A node gives these answers without looking up the idempotency key, so an earlier try may have run.
+_HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
+
+
+@dataclass(frozen=True)
+class Request:
+    method: str
+    path: str  # Relative to the board, unless it starts with a slash.
+    body: bytes = b""
+    query: Object = field(default_factory=dict)
+    wait: float = 0  # How long the node may hold the request.
+    key: str | None = None  # None takes a lane's key, and "" sends none.
+    as_agent: bool = False
+    renews: float = 0  # The duration of the lease that the request renews.
+
+
+def get(path: str, /, **query: Any) -> Request:
+    return Request("GET", path, query=query)
+
+
+def post(path: str, /, **body: Any) -> Request:
+    return Request("POST", path, encode(given(**body)))
+
+
+class Session:
+    """What one Board keeps in one process."""
+
+    def __init__(self, config: Config, incarnation: str) -> None:
+        self.config = config
+        self.engine = engine()
+        self.incarnation = incarnation
+        self.token = config.token
+        self.agent = config.agent or f"python-{secrets.token_hex(8)}"
+        self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
+        self.phases_read: dict[str, int] = {}
+        self._has_loop = False
+        self._lanes: list[Lane] = []
+        self._cleanups: set[Future[None]] = set()
+        self._answered = 0.0
+        self._calls = asyncio.Semaphore(MAX_IN_FLIGHT)
+        self._renewals = asyncio.Semaphore(MAX_IN_FLIGHT)  # A burst of calls must not cost a lease.
+
+    async def send(self, request: Request) -> Object:
+        """Return an answer or an outcome such as a conflict, and raise a refusal."""
+        if len(request.body) > MAX_BODY_BYTES:  # A node would hang up, which looks like a lost answer.
+            raise Error.make("too_large", f"the request is larger than {MAX_BODY_BYTES} bytes", "send less at once")
+        self._has_loop |= request.as_agent
+        began = now()
+        async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
+            # Time in the queue counts only while the cluster answers nobody.
+            deadline = max(began, self._answered) + self.config.timeout
+            if request.method == "GET" or request.key is not None:
+                answer = await Call(self, request, request.key or "", deadline).run()
+            else:
+                answer = await self._send_in_lane(request, deadline)
+            self._answered = now()
+        if "code" in answer:
+            raise refusal(answer)
+        return answer
+
+    async def _send_in_lane(self, request: Request, deadline: float) -> Object:
+        lane = self._lanes.pop() if self._lanes else Lane()
+        call = Call(self, request, lane.next_key(), deadline)
+        reusable = True
+        try:
+            return await call.run()
+        except UnknownOutcome:
+            reusable = False  # The caller may repeat this key, so it must stay the newest of its lane.
+            raise
+        finally:
+            lane.crowded |= call.crowded
+            lane.unanswered |= call.unanswered > 0
+            if reusable:
+                self._lanes.append(lane)
+
+    def credentials(self) -> dict[str, str]:
+        return {"Authorization": self.token and f"Bearer {self.token}", "Raftboard-As": self.config.name}
+
+    def reload_token(self) -> None:
+        if self.config.token_file:
+            with suppress(OSError, ValueError):  # The caller then gets the refusal of the old token.
+                self.token = read_token(self.config.token_file)
+
+    def move_on(self, failed: Node) -> None:
+        failed.close_idle()
+        self.nodes.remove(failed)
+        self.nodes.append(failed)
+
+    def clean_up(self, work: Coro[None]) -> Future[None]:
+        future = self.engine.clean_up(work)
+        self._cleanups.add(future)
+        future.add_done_callback(self._cleanups.discard)
+        return future
+
+    async def close(self) -> None:
+        with suppress(Error, TimeoutError):  # What stays on the board expires by itself.
+            async with asyncio.timeout(PARTING_TIME):
+                for cleanup in self._cleanups.copy():
+                    await linger(cleanup, None)
+                if self._has_loop and not self.config.agent:
+                    self._has_loop = False
+                    own = await self.send(post("loops", nonce=self.agent))
+                    await self.send(Request("DELETE", f"loops/{own['loop']}"))
+                names = [lane.name for lane in self._lanes if lane.crowded and not lane.unanswered]
+                self._lanes = []
+                for start in range(0, len(names), LANES_PER_REQUEST):
+                    body = encode({"lanes": names[start : start + LANES_PER_REQUEST]})
+                    await self.send(Request("POST", "lanes/forget", body, key=""))
+        for node in self.nodes:
+            node.close_idle()
+
+
+class Call:
+    """The tries of one request, which all carry the same idempotency key."""
+
+    def __init__(self, session: Session, request: Request, key: str, deadline: float) -> None:
+        self.session, self.request, self.key, self.deadline = session, request, key, deadline
+        self.unanswered = 0  # Tries that may have been applied.
+        self.crowded = False
+        self.causes: dict[Node, Exception] = {}
+        self.wait_left = request.wait
+        self.on_board = not request.path.startswith("/")
+        board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
+        query = {name: str(v).lower() if isinstance(v, bool) else v for name, v in given(**request.query).items()}
+        self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
+        self.headers = {
+            "Content-Type": "application/json",
+            "Idempotency-Key": check_header("idempotency_key", key),
+            "Raftboard-Agent": session.agent if request.as_agent else "",
+            "Raftboard-Incarnation": session.incarnation if self.on_board else "",
+        }
+
+    @property
+    def in_doubt(self) -> bool:
+        return self.unanswered > 0 and self.request.method != "GET"
+
+    async def run(self) -> Object:
+        session, tries, timeouts = self.session, 0, 0
+        answer: Object = {}
+        while now() < self.deadline and not self._misconfigured():
+            node, token = session.nodes[0], session.token
+            rounds, position = divmod(tries, len(session.nodes))
+            pause = backoff(rounds) if position == len(session.nodes) - 1 else 0
+            tries += 1
+            try:
+                answer = await self._try(node, self._patience(timeouts))
+            except OSError as error:
+                self.causes[node], answer = error, {}
+                timeouts += isinstance(error, TimeoutError)
+                session.move_on(node)
+            else:
+                code = answer.get("code")
+                self.causes[node] = refusal(answer)
+                if code == "unauthenticated":
+                    session.reload_token()
+                    if session.token != token:
+                        continue
+                if code == "limit_requests":
+                    pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
+                elif code in ("unavailable", "read_timeout", "slow_reader"):
+                    session.move_on(node)
+                elif self.in_doubt and code in _HIDES_EARLIER_TRIES:
+                    break
+                else:
+                    return answer
+            await asyncio.sleep(min(pause, self.deadline - now()))
+        if answer.get("code") == "limit_requests" and not self.in_doubt:
+            return answer
+        raise self._failure()
+
+    def _patience(self, timeouts: int) -> float:
+        """Leave time for the other nodes, and be more patient with a cluster that is merely slow."""
+        limit = min(
+            FIRST_TRY, self.request.renews / 6 or FIRST_TRY, self.session.config.timeout / len(self.session.nodes)
+        )
+        return max(min(limit * 2.0 ** min(timeouts, 8), self.deadline - now()), min(limit, 0.5))
+
+    async def _try(self, node: Node, patience: float) -> Object:
+        request, credentials = self.request, self.session.credentials()
+        async with asyncio.timeout(patience):
+            connection = await node.connect()
+        self.unanswered += 1
+        sent = now()
+        try:
+            exchange = node.exchange(connection, request.method, self.target, self.headers | credentials, request.body)
+            async with asyncio.timeout(patience + request.wait):
+                response = await (first(exchange, node.raise_when_hung(credentials)) if request.wait else exchange)
+            answer = _decode(response)
+        except NotANode:
+            self.unanswered -= 1
+            raise
+        finally:
+            waited = min(now() - sent, self.wait_left)
+            self.wait_left -= waited
+            self.deadline += waited
+        if answer.get("proposed") != "unknown" and answer.get("code") != "internal":
+            self.unanswered -= 1
+        self.crowded |= self.on_board and "raftboard-forget-lane" in response.headers
+        if self.on_board and not self.session.incarnation:
+            self.session.incarnation = response.headers.get("raftboard-incarnation", "")
+        return answer
+
+    def _misconfigured(self) -> bool:
+        return all(isinstance(self.causes.get(node), ssl.SSLError | NotANode) for node in self.session.nodes)
+
+    def _failure(self) -> Error:
+        causes = [f"{node.url.geturl()}: {str(cause) or 'no answer'}" for node, cause in self.causes.items()]
+        message = "; ".join(causes) or "the time ran out behind other calls that got no answer"
+        if self.in_doubt:
+            hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
+            return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
+        step = (
+            "check url, cacert and server_name" if self._misconfigured() else "check that the nodes run, and repeat it"
+        )
+        return NotDone.make("unavailable", message, f"nothing was done: {step}")
+
+
+def _decode(response: Response) -> Object:
+    with suppress(ValueError):
+        answer = json.loads(response.body)
+        is_problem = response.headers.get("content-type", "").startswith("application/problem+json")
+        if isinstance(answer, dict) and (
+            response.status == 200 or (is_problem and answer.keys() & {"code", "outcome"})
+        ):
+            return answer
+    # A proxy that answers 5xx may have passed the request on.
+    failure = NotANode if 300 <= response.status < 500 else ConnectionError
+    raise failure(f"unexpected answer {response.status} {response.body[:100]!r}")

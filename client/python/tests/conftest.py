@@ -1,0 +1,61 @@
+"""Real nodes, and a fresh board for each test."""
+
+import secrets
+
+import pytest
+from cluster import Cluster, forget_environment, program
+from relay import Relay
+
+import raftboard
+
+forget_environment()
+
+
+@pytest.fixture(scope="session")
+def binary(tmp_path_factory):
+    return program(tmp_path_factory.mktemp("bin"))
+
+
+@pytest.fixture(scope="session")
+def node(binary, tmp_path_factory):
+    with Cluster(binary, tmp_path_factory.mktemp("node"), size=1, secure=False) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def options(node):
+    name = f"test-{secrets.token_hex(4)}"
+    with node.operator(name="alice") as operator:
+        operator.request("POST", "/v1/boards", {"board": name})
+    return {"url": node.urls[0], "board": name, "name": "alice", "timeout": 60}
+
+
+@pytest.fixture
+def connect(options):
+    boards = []
+
+    def connect(**changes):
+        boards.append(raftboard.Board(**options | changes))
+        return boards[-1]
+
+    yield connect
+    for board in boards:
+        board.close()
+
+
+@pytest.fixture
+def board(connect):
+    return connect()
+
+
+@pytest.fixture
+def bob(connect):
+    return connect(name="bob")
+
+
+@pytest.fixture
+def relay(node, connect):
+    """A faulty network path to the node, with `relay.board` as a client that uses it."""
+    with Relay(node.http[0]) as relay, connect(url=relay.url) as relay.board:
+        yield relay
+        relay.on_answer, relay.cut_off = lambda request: True, False

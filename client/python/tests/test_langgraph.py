@@ -1,0 +1,114 @@
+import asyncio
+import random
+from concurrent.futures import ThreadPoolExecutor
+from typing import TypedDict
+
+import pytest
+from langgraph.graph import START, StateGraph
+from langgraph.store.base import BaseStore, GetOp, PutOp
+from langgraph.store.memory import InMemoryStore
+
+from raftboard.langgraph import LostUpdate, RaftboardStore
+
+NAMESPACES = [
+    ("a",),
+    ("A",),
+    ("ab",),
+    ("a", "b"),
+    ("a/b",),
+    ("a", "*", "é 😀"),
+    ("x" * 300,),
+    ("y" * 36,) * 5,
+    tuple("abcdefghij"),
+    tuple("abcdx"),
+]
+KEYS = ["", "b", "B", "..", "/notes/a b.md", "/notes/a-b.md", "**", "k" * 999, "\0"]
+FILTERS = [
+    None,
+    {"n": 1},
+    {"n": {"$gt": 0, "$lte": 2}},
+    {"n": {"$ne": 2}},
+    {"v": None},
+    {"v": {}},
+    {"v": {"x": [1]}},
+    {"v": ""},
+    {"missing": None},
+]
+
+
+@pytest.fixture
+def store(board):
+    store = RaftboardStore(board)
+    store.setup()
+    asyncio.run(store.asetup())
+    return store
+
+
+def contents(items):
+    return sorted((item.namespace, item.key, item.value) for item in items if item)
+
+
+def test_it_answers_as_the_in_memory_store_does(store):
+    model, dice = InMemoryStore(), random.Random(1)
+    for _ in range(100):
+        namespace, key = dice.choice(NAMESPACES), dice.choice(KEYS)
+        value = {"n": dice.randrange(4), "v": dice.choice([None, "", {}, [], {"x": [1], "y": 2}])}
+        ops = [PutOp(namespace, dice.choice(KEYS), None), PutOp(namespace, key, value), GetOp(namespace, key)]
+        assert contents(store.batch(ops)) == contents(model.batch(ops))
+        prefix, query = namespace[: dice.randrange(7)], {"filter": dice.choice(FILTERS), "limit": 100}
+        assert contents(store.search(prefix, **query)) == contents(model.search(prefix, **query))
+    for query in {}, {"prefix": ("a", "*")}, {"suffix": ("b",)}, {"max_depth": 2, "offset": 1, "limit": 4}:
+        assert store.list_namespaces(**query) == model.list_namespaces(**query)
+    page = {"offset": 1, "limit": 2}
+    assert contents(store.search(("A",), **page)) == contents(model.search(("A",), **page))
+
+
+def test_the_last_write_wins_and_keeps_the_time_of_creation(store):
+    store.put(("a",), "k", {})
+    first = store.get(("a",), "k")
+    assert first.value == {}
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda n: store.put(("a",), "k", {"n": n}), range(16)))
+    last = store.get(("a",), "k")
+    assert last.created_at == first.created_at < last.updated_at
+
+
+def test_a_strict_store_reports_lost_updates(store, bob):
+    strict = RaftboardStore(bob, strict=True)
+    for theirs in {"n": 1}, {"n": 2}, None:
+        store.put(("a",), "k", theirs)
+        with pytest.raises(LostUpdate):
+            strict.put(("a",), "k", {"n": 0})
+        strict.get(("a",), "k")
+        strict.put(("a",), "k", {"n": 3})
+        strict.put(("a",), "k", {"n": 4})
+    store.put(("a",), "k", {"n": 5})
+    with pytest.raises(LostUpdate):
+        strict.delete(("a",), "k")
+    assert strict.search(("a",))[0].value == {"n": 5}
+    strict.delete(("a",), "k")
+    assert store.list_namespaces() == []
+
+
+def test_semantic_search_and_expiry_are_refused(store):
+    with pytest.raises(NotImplementedError, match="semantic"):
+        store.search(("a",), query="cats")
+    with pytest.raises(NotImplementedError, match="expire"):
+        store.batch([PutOp(("a",), "k", {}, ttl=1)])
+
+
+def test_graphs_share_their_memory(store, bob):
+    class State(TypedDict):
+        text: str
+
+    def remember(state: State, *, store: BaseStore):
+        store.put(("users", "ada"), "likes", dict(state))
+
+    async def recall(state: State, *, store: BaseStore):
+        return (await store.aget(("users", "ada"), "likes")).value
+
+    def graph(node, store):
+        return StateGraph(State).add_node("only", node).add_edge(START, "only").compile(store=store)
+
+    graph(remember, store).invoke({"text": "tea"})
+    assert asyncio.run(graph(recall, RaftboardStore(bob)).ainvoke({"text": ""})) == {"text": "tea"}

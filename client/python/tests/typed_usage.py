@@ -1,0 +1,20 @@
+"""mypy checks this file, to show that the blocking client keeps the types of the asyncio one."""
+
+from typing import assert_type
+
+from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Result
+
+
+def blocking(board: Board) -> None:
+    assert_type(board.get("draft"), Entry | None)
+    assert_type(next(board.entries("facts/*")), Entry)
+    assert_type(next(board.watch("facts/*")), Event)
+    with board.claim(next="claims/*") as lease:
+        assert_type(lease.complete(1), Result)
+    board.set("draft", 1, if_version="1")  # type: ignore[arg-type]
+
+
+async def awaiting(board: AsyncBoard) -> None:
+    assert_type(await board.get("draft"), Entry | None)
+    async with board.claim(next="claims/*") as lease:
+        assert_type(lease, AsyncLease)

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Checks the Python code. The tests run $RAFTBOARD_BIN, or build the program if that is not set.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tools/common.sh
+
+case ${1:-} in
+lint)
+  python_tools
+  git ls-files -z '*.py' | xargs -0 ruff check --no-cache
+  git ls-files -z '*.py' | xargs -0 ruff format --no-cache --diff
+  mypy --strict --cache-dir "$cache/mypy" client/python/{src/raftboard,backend,tests/typed_usage.py} client/examples/faces
+  ;;
+test)
+  python_tools
+  cd client/python
+  exec python -m pytest -p no:cacheprovider --disable-plugin-autoload "${@:2}"
+  ;;
+*)
+  echo "usage: tools/python.sh lint | test [PYTEST ARGUMENTS]" >&2
+  exit 2
+  ;;
+esac
