@@ -46,7 +46,6 @@ func claim(q *request, in *struct {
 		return nil, badRequest("loop", "name it once", "both the URL and the body name a loop")
 	}
 	who := q.who(inLoop{Loop: cmp.Or(in.Loop, in.BodyLoop)})
-	who.Bound = q.board
 	grants, res, err := q.loops.Claim(q.ctx, who,
 		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover})
 	switch {

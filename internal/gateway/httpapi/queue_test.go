@@ -1,11 +1,16 @@
 package httpapi_test
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
 )
 
 func TestAQueueFromPostToPurge(t *testing.T) {
@@ -56,6 +61,26 @@ func TestARetriedBulkReleaseSparesNewHolders(t *testing.T) {
 		c.call(200, "POST /items/release", two, "Idempotency-Key: k")
 		c.call(400, "POST /items/reopen", two, "Idempotency-Key: k").want(`{"code":"request_id_reused"}`)
 		c.call(200, "GET /claims", "").want(`{"claims":[{"lease":null},{"lease":null},{"lease":"~other"}]}`)
+	})
+}
+
+func TestARetryFinishesAnInterruptedBulkRelease(t *testing.T) {
+	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Limits.CallsPerSecond = 1 }}, func(t *testing.T, c *session) {
+		const all = `{"pattern":"claims/*","expect":6}`
+		c.call(200, "POST /claims", `{"keys":["claims/a","claims/b","claims/c","claims/d","claims/e","claims/f"]}`, "Raftboard-As: ann")
+		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
+		defer cancel()
+		req, _ := http.NewRequestWithContext(ctx, "POST", c.URL(0)+"/v1/boards/default/items/release", strings.NewReader(all))
+		req.Header.Set("Idempotency-Key", "k")
+		if _, err := c.HTTP.Do(req); err == nil {
+			t.Fatal("the release outran the rate limit")
+		}
+		time.Sleep(10 * time.Second)
+		if left := c.call(200, "GET /claims", ""); left.get("claims.0") == nil || left.get("claims.5") != nil {
+			t.Fatalf("the release was not interrupted midway: %s", left.body)
+		}
+		c.call(200, "POST /items/release", all, "Idempotency-Key: k").want(`{"count":6,"replayed":true}`)
+		c.call(200, "GET /claims", "", "Raftboard-As: ann").want(`{"claims":[]}`)
 	})
 }
 
