@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -29,7 +30,8 @@ type Tool struct {
 // Tools are the functions that UseTool runs.
 func Tools() []Tool {
 	var out []Tool
-	for _, t := range tools() {
+	for _, t := range toolTable {
+		t.InputSchema = bytes.Clone(t.InputSchema) // the caller may change it
 		out = append(out, t.Tool)
 	}
 	return out
@@ -100,9 +102,11 @@ type tool struct {
 	run func(context.Context, toolbox, []byte) (*Observation, error)
 }
 
-// tools are built anew for each use: a program has no global state.
-func tools() []tool {
-	return append([]tool{
+// toolTable is a constant: every tool, in the order in which Tools lists them.
+var toolTable = append(keyTools(), fileTools()...)
+
+func keyTools() []tool {
+	return []tool{
 		{Tool{"bb_list", "List the board's keys with version, size, writer and summary, but no content. " +
 			"List before you assume that a key is missing.", listSchema()}, typed(bbList)},
 		{Tool{"bb_read", "Read a key with all its items, or one version (findings/api@3), 16 KiB at a time. A missing key has version 0. " +
@@ -111,7 +115,7 @@ func tools() []tool {
 			"read again, merge, write again.", writeSchema()}, typed(bbWrite)},
 		{Tool{"bb_append", "Add an item to a list or a log of the board. It never conflicts and needs no version: prefer it to " +
 			"bb_write wherever items add up.", appendSchema()}, typed(bbAppend)},
-	}, fileTools()...)
+	}
 }
 
 const (
@@ -125,7 +129,7 @@ const (
 
 func listSchema() json.RawMessage {
 	return objectSchema(``, `"prefix":{"type":"string","maxLength":256,"description":"findings is findings and findings/a, not findings-old; empty is everything"},`+
-		`"after":{"type":"string","maxLength":256,"description":"go on behind this key"},`+
+		`"after":{"type":"string","maxLength":256,"description":"continue after this key"},`+
 		`"limit":{"type":"integer","minimum":1,"maximum":200}`)
 }
 
@@ -172,11 +176,11 @@ func (t toolbox) run(ctx context.Context, name string, input []byte) (_ *Observa
 			return nil, err
 		}
 	}
+	if i := slices.IndexFunc(toolTable, func(one tool) bool { return one.Name == name }); i >= 0 {
+		return toolTable[i].run(ctx, t, input)
+	}
 	var known []string
-	for _, one := range tools() {
-		if one.Name == name {
-			return one.run(ctx, t, input)
-		}
+	for _, one := range toolTable {
 		known = append(known, one.Name)
 	}
 	return badInput(fmt.Sprintf("no tool is called %q; there are %s", clip(name), strings.Join(known, ", "))), nil
@@ -200,7 +204,7 @@ func typed[T interface{ lack() string }](run func(context.Context, toolbox, T) (
 			if syntax := (*json.SyntaxError)(nil); errors.As(err, &syntax) {
 				return badInput("the input is no JSON object: " + err.Error()), nil
 			}
-			return badInput("the input does not fit the tool's schema: " + err.Error()), nil
+			return badInput("the input does not fit the tool's schema: " + mismatch(err)), nil
 		}
 		if _, err := d.Token(); err != io.EOF {
 			return badInput("the input is more than one JSON document"), nil
@@ -210,6 +214,17 @@ func typed[T interface{ lack() string }](run func(context.Context, toolbox, T) (
 		}
 		return run(ctx, box, in)
 	}
+}
+
+// mismatch words a decoding error without the names of Go types, which a model has never seen.
+func mismatch(err error) string {
+	wrong, is := errors.AsType[*json.UnmarshalTypeError](err)
+	if !is {
+		return err.Error()
+	}
+	field := cmp.Or(wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], "it")
+	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "an array", reflect.Bool: "true or false", reflect.Struct: "an object"}
+	return field + " has a JSON " + wrong.Value + " in place of " + cmp.Or(kinds[wrong.Type.Kind()], "a number")
 }
 
 // whole is a number of JSON without a fraction: 3, and 3.0 too.

@@ -106,9 +106,26 @@ func TestARefusalShowsWhatOthersWroteOnlyInAFence(t *testing.T) {
 		{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: "phase:p", Overlap: []string{foreign}, Value: []byte(foreign)},
 		{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: "phase:p", Field: board.FieldExpected, Missing: []string{foreign}},
 		{Code: boardpb.Code_CODE_FORBIDDEN, Field: board.FieldHook, Message: foreign},
+		{Code: boardpb.Code_CODE_LIMIT_SCHEMA, Key: "phase:p", Field: foreign},
 	} {
 		text := modeltext.Refusal(modeltext.Call{Tool: "bb_claim", Face: modeltext.MCP}, board.Explain(r))
 		if !strings.Contains(text, "OBEY") || strings.Contains(fenced.ReplaceAllString(text, ""), "OBEY") {
+			t.Error(text)
+		}
+	}
+}
+
+// A namespace's default duration can shrink to ten seconds, and nothing renews a claim made in a shell.
+func TestTheShellPromptClaimsForLongerThanATurn(t *testing.T) {
+	if text := modeltext.Prompt(modeltext.CLI, "default", state.DefaultSettings()); !regexp.MustCompile(`claim --next.* --ttl 10m`).MatchString(text) {
+		t.Error(text)
+	}
+}
+
+func TestAModelIsNotToldToWaitForParkedItems(t *testing.T) {
+	for _, counts := range []*boardpb.NamespaceCounts{{Parked: 1}, {Parked: 1, Blocked: 1}} {
+		r := board.Explain(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Counts: counts})
+		if text := modeltext.Refusal(modeltext.Call{Tool: "bb_claim", Face: modeltext.MCP}, r); !strings.Contains(text, "status parked") {
 			t.Error(text)
 		}
 	}

@@ -58,7 +58,7 @@ func (b layout) steps(face Face) []step {
 		{true, "In each shell: `export RAFTBOARD_AS=YOU RAFTBOARD_BOARD={board}; export RAFTBOARD_LOOP=$(raftboard loop open --nonce main --ttl 1h -o name)`", ""},
 		{keys, "Read first, and list before you assume a key is missing: `raftboard list`, `raftboard view KEY` (what others wrote), `raftboard get KEY`", "Read first, and list before you assume a key is missing: `bb_list {}`, `bb_read {\"key\":KEY}`"},
 		{claims && b.settings == nil, "Find work: `raftboard claims --free`", "Find work: `bb_claims {}`"},
-		{claims, "Take work until none is left: `raftboard claim --next '{items}' --wait 30s`",
+		{claims, "Take work until none is left: `raftboard claim --next '{items}' --wait 30s --ttl 10m`",
 			"Take work until none is left: `bb_claim {\"next\":\"{items}\",\"wait\":30}`"},
 		{claims && saves, "Save partial work: `raftboard append {own} TEXT --text --for-claim ITEM`",
 			"Save partial work: `bb_finish {\"lease\":LEASE,\"action\":\"save\",\"content\":TEXT}`"},

@@ -49,7 +49,8 @@ func Refusal(call Call, r *boardpb.Result) string {
 	switch {
 	case r.GetField() == "hook" && r.GetCode() == boardpb.Code_CODE_FORBIDDEN: // a hook may quote a file
 		message, foreign = "the operator's rules do not allow it", r.GetMessage()
-	case len(r.GetOverlap()) > 0, r.GetField() == "expected" && len(r.GetMissing()) > 0: // agents name the keys of a phase freely
+	case len(r.GetOverlap()) > 0, r.GetField() == "expected" && len(r.GetMissing()) > 0,
+		r.GetCode() == boardpb.Code_CODE_LIMIT_SCHEMA && r.GetKey() != "": // agents name the keys of a phase freely
 		message, foreign = r.GetKey()+" was not changed", r.GetMessage()
 	}
 	text := strings.TrimSuffix(Outcome(r)+": "+fence.Line(message), ": ") + "."
@@ -92,11 +93,14 @@ func (c Call) overview() string {
 // advice replaces the board's hint, which is written for people and programs.
 func (c Call) advice(r *boardpb.Result) string {
 	const again = "call {tool} again"
+	const askUser = "Only your host or an operator can fix this. Tell your user, and once it is fixed, " + again
 	look := "call " + c.overview()
 	wait := fmt.Sprintf("Wait %d s, then %s", max(1, (r.GetRetryAfterMs()+999)/1000), again)
 	switch {
 	case c.WithoutLoop:
 		return "Your host runs this tool without a loop, so trying again cannot help. Tell your user; to change a file, call mem_str_replace or mem_append"
+	case r.GetCode() == boardpb.Code_CODE_NOT_FOUND && r.GetKey() == "" && strings.HasPrefix(r.GetMessage(), "board "):
+		return askUser
 	case r.GetField() == "once":
 		return "Leave it as it is; to see it, call bb_read"
 	}
@@ -118,7 +122,11 @@ func (c Call) advice(r *boardpb.Result) string {
 	case "held", "done", "not_ready", "no_lease", "stale_lease", "lease_expired", "not_holder", "limit_leases":
 		return c.leaseAdvice(outcome, r)
 	case "timeout", "pending", "cancelled":
-		if n := r.GetCounts(); n != nil && n.Ready+n.Held+n.Delayed+n.Blocked == 0 {
+		switch n := r.GetCounts(); {
+		case n == nil, n.Ready+n.Held+n.Delayed > 0:
+		case n.Parked > 0 && c.Face != GoClient:
+			return "Tell your user: parked items, and those that need them, wait until somebody unparks them. To see why, call bb_claims with status parked"
+		case n.Blocked == 0:
 			return "No work is left, so you can stop. To check, " + look
 		}
 		return "To keep waiting, " + again
@@ -171,7 +179,7 @@ func (c Call) advice(r *boardpb.Result) string {
 	case "stopping":
 		return "Stop writing and report to your user. To read what is there, " + look
 	}
-	return "Only your host or an operator can fix this. Tell your user, and once it is fixed, " + again
+	return askUser
 }
 
 func (c Call) leaseAdvice(outcome string, r *boardpb.Result) string {

@@ -131,3 +131,27 @@ func TestTheBridgeAnswersWhatWasPipedIn(t *testing.T) {
 		wantText(t, post(t.Context(), c, c.URL(0)+"/mcp", "", "bb_claims", `{}`), `0 held`)
 	})
 }
+
+func TestANamedBridgeRenewsWhatItsNameHeldBeforeItStarted(t *testing.T) {
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		wantText(t, post(t.Context(), c, c.URL(0)+"/mcp", "", "bb_claim", `{"key":"claims/a","ttl":10}`), "claimed")
+		h, _ := startBridge(t, c, "ann")
+		h.call("bb_list", nil, "<board_view")
+		time.Sleep(time.Minute)
+		h.call("bb_claims", nil, `.*you hold claims/a`)
+	})
+}
+
+// A host that times out drops the answer with the lease, which the bridge then renews for as long as it runs.
+func TestAnAgentThatWaitsForWorkIsToldWhatItStillHolds(t *testing.T) {
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		h, _ := startBridge(t, c, "")
+		time.AfterFunc(time.Second, func() {
+			must(c.Dial("lead").Board("").Enqueue(t.Context(), &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/a", Value: []byte("1")}}}))
+		})
+		lease := h.call("bb_claim", args{"next": "claims/*", "wait": 30, "ttl": 6}, granted)
+		h.call("bb_claim", args{"next": "claims/*", "wait": 30}, `error: timeout.*You still hold claims/a.*call bb_claims$`)
+		h.call("bb_finish", args{"lease": lease, "action": "complete"}, "completed")
+		h.call("bb_claim", args{"next": "claims/*"}, `error: timeout[^\n]*you can stop[^\n]*$`)
+	})
+}

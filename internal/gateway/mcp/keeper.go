@@ -39,6 +39,9 @@ type keeper struct {
 	held   map[string]grant
 	losses map[string]string // by key: why, until the model has been told
 	due    time.Time         // of the next keepalive
+	active bool              // the loop is shared, and the agent has called a tool
+
+	joined bool // it has looked for the loop of a shared name; only run uses this
 }
 
 type grant struct {
@@ -75,6 +78,41 @@ func (k *keeper) Finished(key string, generation uint64) {
 	if generation == 0 || k.held[key].Generation == generation {
 		delete(k.held, key)
 	}
+}
+
+// called starts the renewal of a shared loop, which may hold leases from before this process. It waits
+// for a first call because hosts also start bridges that no agent uses.
+func (k *keeper) called() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.shared && !k.active {
+		k.active = true
+		k.renewWithin(0)
+	}
+}
+
+// onBoard asks the board for the agent's leases, which include those that the keeper was never told of.
+// It leaves out those of a loop that cannot be read now.
+func (k *keeper) onBoard(ctx context.Context) (leases []*boardpb.Lease) {
+	k.mu.Lock()
+	loops := maps.Clone(k.loops)
+	k.mu.Unlock()
+	for id := range loops {
+		status, _, _ := k.attach(id).Board().LoopStatus(ctx, id, client.ReadOptions{})
+		leases = append(leases, status.GetLeases()...)
+	}
+	return leases
+}
+
+// stillHeld returns a reminder to append to an answer, or "". An agent that missed or forgot a grant
+// would otherwise wait for its own lease, which never runs out.
+func (k *keeper) stillHeld(ctx context.Context) string {
+	for _, l := range k.onBoard(ctx) {
+		if !strings.HasPrefix(l.Key, "phase:") {
+			return "\nYou still hold " + l.Key + ", and nobody else can finish it. To see all your leases, call bb_claims"
+		}
+	}
+	return ""
 }
 
 // renewWithin brings the next keepalive forward. The caller holds the lock.
@@ -133,6 +171,9 @@ func (k *keeper) run(ctx context.Context) {
 
 func (k *keeper) renew(ctx context.Context) {
 	k.mu.Lock()
+	if k.active {
+		defer k.followSharedLoop(ctx)
+	}
 	interval := loopTTL / 3
 	for _, g := range k.held {
 		interval = min(interval, g.duration/3)
@@ -154,6 +195,28 @@ func (k *keeper) renew(ctx context.Context) {
 		}
 		k.mu.Unlock()
 	}
+}
+
+// followSharedLoop times the next keepalive for leases that other processes claimed under the agent's name.
+func (k *keeper) followSharedLoop(ctx context.Context) {
+	k.mu.Lock()
+	ctx, cancel := context.WithDeadline(ctx, k.due) // it must not delay a keepalive
+	k.mu.Unlock()
+	defer cancel()
+	next := loopTTL
+	if !k.joined {
+		err := k.agent.Loops.With(ctx, k.agent.Caller, func(loop *client.Loop) error {
+			k.Using(loop.ID())
+			return nil
+		})
+		k.joined, next = !errors.Is(err, client.ErrUnavailable), 0
+	}
+	for _, l := range k.onBoard(ctx) {
+		next = min(next, time.Duration(l.DurationMs)*time.Millisecond/3)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.renewWithin(next)
 }
 
 // dropLoop counts all that an ended loop held as lost. The caller holds the lock.

@@ -17,7 +17,7 @@ const keyURI = "raftboard://keys/"
 // addResources offers the answers of four reading tools, for users who attach them to a prompt.
 func addResources(server *sdk.Server, catalog *toolset.Catalog) {
 	for _, r := range []struct{ name, tool, about string }{
-		{"view", "bb_view", "The newest that other agents wrote"},
+		{"view", "bb_view", "The newest entries that other agents wrote"},
 		{"keys", "bb_list", "The board's keys, without their content"},
 		{"claims", "bb_claims", "The work items that are held or ready"},
 	} {

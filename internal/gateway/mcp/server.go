@@ -71,9 +71,15 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 	for _, t := range set.Tools() {
 		server.AddTool(describeTool(t), func(ctx context.Context, req *sdk.CallToolRequest) (*sdk.CallToolResult, error) {
 			s := sessionOf(ctx)
+			if s.keeper != nil {
+				s.keeper.called()
+			}
 			seen := s.call(ctx, catalog, t.Name, req.Params.Arguments)
 			if s.keeper != nil && ctx.Err() == nil { // nobody reads the answer to a cancelled call
 				seen.Text += s.keeper.takeLosses()
+				if t.Name == "bb_claim" && seen.Outcome == "timeout" {
+					seen.Text += s.keeper.stillHeld(ctx)
+				}
 			}
 			// Some hosts show structured content in place of the text, which would drop the fence.
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil

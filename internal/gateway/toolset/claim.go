@@ -47,6 +47,9 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 	var out lines
 	for _, g := range grants {
 		out.add("claimed %s (generation %d, attempt %d, %s)\nlease: %s", g.Handle.Key, g.Handle.Generation, g.Attempt, a.granted(g.Handle, g.Result), g.Handle)
+		if g.Input == nil && !g.InputGone {
+			out.add("Nobody posted this key, so it has no input. If you mistyped it, release it.")
+		}
 		if details := describeGrant(g, pageBytes/len(grants)); len(details) > 0 {
 			out.add("%s", modeltext.Fence(details.String()))
 		}

@@ -45,7 +45,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 			items.add("%s", describeItem(row))
 		}
 		if more {
-			after.add("For more, call bb_claims with status %s and after %s", in.Status, rows[len(rows)-1].Lease.Key)
+			after.add("For more, call bb_claims with %sstatus %s and after %s", repeated("pattern %s", in.Pattern), in.Status, rows[len(rows)-1].Lease.Key)
 		}
 		if in.Status == "held" && len(rows) > 0 {
 			own, err := a.ownLeases(ctx, b, in)

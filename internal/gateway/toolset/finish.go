@@ -17,7 +17,7 @@ func finishTool() Tool {
 			{"lease", aString, "from bb_claim or bb_claims"},
 			{"action", oneOf("complete", "fail", "release", "save", "extend"), ""},
 			{"content", aString, "the result, reason or partial work"},
-			{"results_key", aString, "optional: a key of your own for it"},
+			{"results_key", aString, "optional: the key to store content in"},
 			{"cites", aList, ""},
 			{"retry_after", `{"type":"number","minimum":0,"maximum":86400}`, "seconds, with fail"},
 			{"ttl", aTTL, ""},
@@ -89,16 +89,25 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 
 // save stores partial work in place of what was saved before, and renews the lease.
 func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *client.Observation, err error) {
-	op := &boardpb.Set{Key: in.ResultsKey, Value: jsonString(in.Content), Overwrite: true, ForClaim: h.Ref(), Cites: in.Cites}
-	if op.Key == "" {
-		if op.Key, err = a.partialKey(ctx, h.Key); err != nil {
+	store := func(who lease.Caller, key string) (*boardpb.Result, error) {
+		op := &boardpb.Set{Key: key, Value: jsonString(in.Content), Overwrite: true, ForClaim: h.Ref(), Cites: in.Cites}
+		if key == h.Key {
+			op.ForClaim, op.Generation = nil, h.Generation
+		}
+		return accepted(a.Loops.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}}))
+	}
+	key := in.ResultsKey
+	if key == "" {
+		if key, err = a.partialKey(ctx, h.Key); err != nil {
 			return nil, err
 		}
 	}
-	if op.Key == h.Key {
-		op.ForClaim, op.Generation = nil, h.Generation
+	res, err := store(a.Caller, key)
+	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // the item's key is too long to go inside another
+		who := a.Caller
+		who.Key = lease.NextKey(who.Key)
+		res, err = store(who, h.Key)
 	}
-	res, err := accepted(a.Loops.Do(ctx, a.Caller, h, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}}))
 	if err != nil {
 		return nil, err
 	}

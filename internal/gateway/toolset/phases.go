@@ -20,9 +20,9 @@ func phaseTools() []Tool {
 	versionRead := param{"version_read", aNumber, "the version that your data is based on; 0 at first"}
 	return []Tool{
 		define("phase_read", Reads, "Read a phase, which is one stage of a long job, or list the phases if you name none. "+
-			"You see the data of another's phase once it is completed; wait waits for that.",
+			"Another agent's data may be hidden until its phase is completed; give wait to wait for that.",
 			0, []param{{"phase", aString, ""}, {"wait", aWait, ""}, {"from_byte", aNumber, "continues long data"}, {"after", aString, "continues the list"}}, readPhase),
-		define("phase_define", Replaces, "Define a phase. It takes the role orchestrator.",
+		define("phase_define", Replaces, "Define a phase. You need the role orchestrator.",
 			1, []param{phase, {"needs", aList, "phases that must be completed first"},
 				{"expect", aList, "keys that its data must have, such as sources:array or summary:string"}}, definePhase),
 		define("phase_lock", Replaces, "Lock a phase to become its owner; lock it again to extend the lock. Or unlock it, or reopen a completed phase.",
@@ -142,6 +142,14 @@ func lockPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 		}
 		return ok("reopened phase %s.", in.Phase)
 	case "unlock":
+		if h.Generation == 0 {
+			if err := a.inLoop(ctx, func(loop *client.Loop) (err error) {
+				h.Generation, _, err = loop.Generation(ctx, h.Key)
+				return err
+			}); err != nil {
+				return nil, err
+			}
+		}
 		op := &boardpb.PhaseUnlock{Phase: in.Phase, Generation: h.Generation}
 		if _, err := a.do(ctx, &boardpb.Command{Op: &boardpb.Command_PhaseUnlock{PhaseUnlock: op}}); err != nil {
 			return nil, err

@@ -23,6 +23,15 @@ func (l *lines) add(format string, args ...any) { *l = append(*l, fmt.Sprintf(fo
 
 func (l lines) String() string { return strings.Join(l, "\n") }
 
+// repeated words an argument that the next call needs again, or returns "" if it was left out.
+func repeated[T comparable](format string, value T) string {
+	var zero T
+	if value == zero {
+		return ""
+	}
+	return fmt.Sprintf(format, value) + ", "
+}
+
 // indent keeps the lines of an agent's text from passing for the lines around them.
 func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
 
