@@ -57,6 +57,10 @@ func TestATokenMadeOverHTTPHasOnlyItsRoleAndScope(t *testing.T) {
 	if body := call(bob, 200, "GET", "/whoami", ""); !strings.Contains(body, `"boards":["default"]`) {
 		t.Errorf("whoami lacks the scope: %s", body)
 	}
+	narrow := regexp.MustCompile(`rbt_\w+`).FindString(call(alice, 200, "POST", "/tokens", `{"principal":"cy","keys":["claims/*"]}`))
+	loop := regexp.MustCompile(`l-\w{16}`).FindString(call(narrow, 200, "POST", "/boards/default/loops", `{"ttl_ms":3600000}`))
+	call(narrow, 200, "POST", "/boards/default/hooks/claude-code?loop="+loop, `{"hook_event_name":"PostToolBatch"}`)
+	call(narrow, 403, "GET", "/boards/default/events", "")
 	call(alice, 200, "DELETE", "/tokens/"+id, "")
 	call(bob, 401, "GET", "/whoami", "")
 }

@@ -2,10 +2,12 @@ package caller
 
 import (
 	"context"
+	"sync/atomic"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	wirepb "raftboard/transport/pb"
 )
 
 // Caller is the authenticated sender of one request.
@@ -16,7 +18,13 @@ type Caller struct {
 	Actor  *boardpb.Actor
 	Agent  string // the header Raftboard-Agent
 	Node   inprocess.Conn
+
+	hasCalled  atomic.Bool
+	failedRead atomic.Pointer[wirepb.ReadResponse]
 }
+
+// FailedRead returns the request's last refused read, or nil. The client's error lacks its revision.
+func (c *Caller) FailedRead() *wirepb.ReadResponse { return c.failedRead.Load() }
 
 // Board returns a handle that remembers nothing of earlier requests.
 func (c *Caller) Board(name string) *client.Board { return c.Client.BoardOf(name, "") }

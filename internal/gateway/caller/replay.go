@@ -32,12 +32,28 @@ func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
 
 // ReportReplays returns a connection that keeps the Replay of each call's context up to date.
+// It also paces the calls of a request.
 func ReportReplays(conn inprocess.Conn) inprocess.Conn { return reportingConn{conn} }
 
 type reportingConn struct{ inprocess.Conn }
 
-func (c reportingConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
-	response := c.Conn.Apply(ctx, request)
+func (c reportingConn) Read(ctx context.Context, request *wirepb.ReadRequest) (response *wirepb.ReadResponse) {
+	who := From(ctx)
+	failure := who.pace(ctx, func() *boardpb.Result {
+		response = c.Conn.Read(ctx, request)
+		return response.Failure
+	})
+	if failure != nil && who != nil {
+		who.failedRead.Store(response)
+	}
+	return response
+}
+
+func (c reportingConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) (response *wirepb.ApplyResponse) {
+	From(ctx).pace(ctx, func() *boardpb.Result {
+		response = c.Conn.Apply(ctx, request)
+		return response.Result
+	})
 	r, _ := ctx.Value(replayKey{}).(*Replay)
 	if r == nil || r.key != request.GetCommand().GetIdempotencyKey() {
 		return response

@@ -50,7 +50,7 @@ func claim(q *request, in *struct {
 		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover})
 	switch {
 	case err != nil:
-		return nil, claimError(err)
+		return nil, err
 	case len(grants) == 0:
 		return nil, refuse(res)
 	case len(in.Keys) == 0:
@@ -58,14 +58,6 @@ func claim(q *request, in *struct {
 	}
 	o := slices.DeleteFunc(jsonform.Result(res), func(f jsonform.Field) bool { return f.Name == "results" })
 	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, grantJSON))...), nil
-}
-
-// claimError names the duration of a lease as the request does.
-func claimError(err error) error {
-	if res := resultOf(err); res.Field == "duration_ms" {
-		return badRequest("ttl_ms", "leave it out for the namespace's default", "%s", strings.Replace(res.Message, res.Field, "ttl_ms", 1))
-	}
-	return err
 }
 
 func grantJSON(g lease.Grant) jsonform.Object {
@@ -133,12 +125,11 @@ type onClaim struct {
 }
 
 func (in onClaim) write(q *request, send func(lease.Caller, lease.Handle) (*boardpb.Result, error)) (jsonform.Object, error) {
-	h, err := lease.Parse(in.Handle)
+	h, err := q.parseLease(&in.Handle)
 	if err != nil {
 		return nil, err
 	}
-	q.board = q.caller.Client.BoardOf(q.board.Name(), h.Incarnation)
-	return written(send(lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Key: q.idempotencyKey}, h))
+	return written(send(lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Key: q.idempotencyKey}, *h))
 }
 
 func renewClaim(q *request, in *struct {

@@ -215,8 +215,16 @@ func TestADrainingNodeSendsAWaiterElsewhere(t *testing.T) {
 	})
 }
 
+func TestALeaseRouteChecksTheIncarnationHeader(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		got := c.call(200, "POST /claims", `{"key":"claims/a"}`)
+		c.call(410, got.leaseRoute("release"), "", "Raftboard-Incarnation: b-0000000000000000")
+		c.call(200, got.leaseRoute("release"), "", "Raftboard-Incarnation: "+got.Header.Get("Raftboard-Incarnation"))
+	})
+}
+
 func TestAClaimPassesTheLowestRateLimit(t *testing.T) {
-	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.Limits.CallsPerSecond = 1 }}, func(t *testing.T, c *session) {
+	runAtOneCallASecond(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /claims", `{"keys":["claims/a","claims/b","claims/c"],"wait_ms":1000}`)
 		c.call(429, "POST /claims", claimWaiting)
 		c.call(200, "POST /items/release", `{"pattern":"claims/*","expect":3}`, "Raftboard-As: boss")

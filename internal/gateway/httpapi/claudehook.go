@@ -37,12 +37,13 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 	err := q.loops.With(q.r.Context(), who, func(loop *client.Loop) (err error) {
 		if _, err = loop.Keepalive(q.r.Context()); err == nil && listens {
 			notice, err = loop.Notice(q.ctx)
+			// The board has no files, or the credential reaches only keys. The leases are renewed all the same.
+			if errors.Is(err, client.ErrWrongMode) || errors.Is(err, client.ErrForbidden) && resultOf(err).Field == "scope" {
+				return nil
+			}
 		}
 		return err
 	})
-	if errors.Is(err, client.ErrWrongMode) { // the board has no files, and the leases are renewed
-		err = nil
-	}
 	if notice == "" {
 		return jsonform.Object{}, err
 	}

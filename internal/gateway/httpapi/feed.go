@@ -41,7 +41,7 @@ func (f *feed) request() *wirepb.WatchRequest {
 // watch runs until receive returns an error, the node ends the watch or ctx ends. errEnough is no error.
 func (f *feed) watch(ctx context.Context, r *wirepb.WatchRequest, receive func(*wirepb.WatchResponse) error) error {
 	var stopped error
-	cut := f.q.caller.Node.Watch(ctx, r, func(m *wirepb.WatchResponse) error {
+	cut := f.q.caller.Watch(ctx, r, func(m *wirepb.WatchResponse) error {
 		if stopped == nil && m.GetCut() == nil {
 			stopped = receive(m)
 		}

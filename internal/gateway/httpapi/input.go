@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -74,6 +75,11 @@ func (in *input) decode(q *request, into reflect.Value) error {
 		}
 		if err != nil {
 			return err
+		}
+	}
+	for _, name := range []string{"If-Match", "If-None-Match"} { // the write would happen whatever they say
+		if q.endpoint.method != http.MethodGet && q.r.Header[name] != nil && indexOf(in.header, name) < 0 {
+			return badRequest(name, "leave it out; to make a write depend on a key, use a guard of POST /txn", "this route cannot check %s", name)
 		}
 	}
 	if err := in.decodeQuery(q.r.URL.RawQuery, into); err != nil {

@@ -14,6 +14,8 @@ import (
 const (
 	defaultPageSize = 200
 	maxPageSize     = 1000
+
+	maxKeyBytes, maxKeySegments = 256, 8
 )
 
 func keyRoutes() group {
@@ -58,6 +60,9 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 	}
 	got, read, err := jsonform.GetRef(q.ctx, q.board, in.Key, q.pastOptions(in.readingPast))
 	if err != nil {
+		if failed := q.caller.FailedRead(); errors.Is(err, client.ErrNotFound) { // the caller may wait for the key from here
+			q.shown = stamp{failed.GetIncarnation(), failed.GetRev()}
+		}
 		return nil, err
 	}
 	current := stamp{q.board.Incarnation(), got.GetEntry().GetVersion()}
@@ -118,6 +123,8 @@ func (in *listKeysInput) patterns() ([]string, error) {
 		return nil, badRequest("prefix", "send either prefix=facts or pattern=facts/*", "a prefix goes with neither a pattern nor a wildcard")
 	case strings.HasSuffix(in.Prefix, "/"):
 		return []string{in.Prefix + "**"}, nil
+	case len(in.Prefix+"/k") > maxKeyBytes || strings.Count(in.Prefix, "/")+1 >= maxKeySegments: // no key can lie below it
+		return []string{in.Prefix}, nil
 	}
 	return []string{in.Prefix, in.Prefix + "/**"}, nil
 }

@@ -223,3 +223,40 @@ func TestOnlyStaleReadsAnswerWithoutAMajority(t *testing.T) {
 		c.call(503, "GET /keys/draft?at_least=99", "")
 	})
 }
+
+func TestAWriteRefusesAConditionThatItCannotCheck(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.createSharedBoard()
+		c.call(400, "POST /append/facts/a", "1", "If-Match: 9").want(`{"field":"If-Match"}`)
+		c.call(400, "POST /txn", threeAppends, "If-None-Match: *")
+		c.call(400, "DELETE "+sharedBoard, "", "If-Match: 9")
+		c.call(200, "GET /keys", "", "If-None-Match: 1").want(`{"keys":[]}`)
+	})
+}
+
+func TestRefusalsSpeakOfWhatTheRequestSent(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /phases", `{"phases":[{"id":"p"}]}`)
+		c.call(400, "POST /phases/p/lock", `{"ttl_ms":0}`, "Raftboard-Agent: ann").want(`{"field":"ttl_ms","message":"~ttl_ms"}`)
+		c.call(404, "PUT /keys/draft?loop=l-0000000000000000", "1").want(`{"hint":"~POST /loops"}`)
+	})
+}
+
+func TestAPrefixMayBeAKeyWithNoRoomBelowIt(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.createSharedBoard()
+		for _, key := range []string{"a/b/c/d/e/f/g/h", strings.Repeat(strings.Repeat("k", 50)+"/", 5) + "k"} {
+			c.call(200, "PUT "+sharedBoard+"/keys/"+key, "1")
+			c.call(200, "GET "+sharedBoard+"/keys?wait_ms=1&prefix="+key, "").want(`{"keys":[{"key":"` + key + `"}]}`)
+		}
+	})
+}
+
+func TestAnAbsentKeyNamesTheRevisionToWaitFrom(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		rev := c.call(200, "POST /append/facts/a", "1").text("rev")
+		c.call(404, "GET /keys/draft", "").wantHeader("Raftboard-Rev", rev)
+		c.call(200, "PUT /keys/draft", "1")
+		c.call(200, "GET /keys/draft?after_rev="+rev, "").want(`{"outcome":"ok"}`)
+	})
+}

@@ -42,6 +42,7 @@ type request struct {
 	w              http.ResponseWriter
 	r              *http.Request
 
+	api      *api
 	endpoint *endpoint
 	segments []string
 	replay   *caller.Replay

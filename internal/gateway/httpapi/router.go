@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
@@ -20,6 +22,8 @@ type api struct {
 	endpoints []*endpoint // those with the fewest wildcards first
 	document  func() ([]byte, error)
 	loops     lease.Loops
+
+	majoritySeen atomic.Pointer[time.Time] // when a stream last checked with success
 }
 
 // An endpoint is a route with its path taken apart.
@@ -56,7 +60,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, e := range a.endpoints {
 		if e.method == method && e.matches(segments) {
-			q := &request{w: w, r: r, ctx: r.Context(), loops: &a.loops, endpoint: e, segments: segments}
+			q := &request{w: w, r: r, ctx: r.Context(), loops: &a.loops, api: a, endpoint: e, segments: segments}
 			q.serve()
 			return
 		}

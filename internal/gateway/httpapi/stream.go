@@ -21,6 +21,8 @@ import (
 const (
 	mediaEventStream = "text/event-stream"
 	commentEvery     = 15 * time.Second
+	// All streams of a node share one check for a majority, because each check counts towards a caller's rate limit.
+	majorityTrustedFor = 10 * time.Second
 )
 
 // acceptsEventStream reports whether an Accept header names a stream, and does not prefer JSON.
@@ -127,10 +129,12 @@ func (s *eventStream) keepAlive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if s.stale {
+		if seen := s.q.api.majoritySeen.Load(); s.stale || seen != nil && time.Since(*seen) < majorityTrustedFor {
 			continue
 		}
-		if _, err := s.head(ctx, ""); errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) {
+		if _, err := s.head(ctx, ""); err == nil {
+			s.q.api.majoritySeen.Store(new(time.Now()))
+		} else if errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) {
 			return err
 		}
 	}

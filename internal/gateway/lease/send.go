@@ -24,8 +24,8 @@ func send(ctx context.Context, b *client.Board, loop, key string, cmd *boardpb.C
 	return b.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Loop: loop, Op: cmd.Op})
 }
 
-// Paced waits out the caller's rate limit. It is for the later steps of a request: if those were
-// refused, a caller with a low rate would never get beyond the first.
+// Paced waits out the caller's rate limit. It waits longer than the gateway does for every call,
+// and is for steps whose refusal would leave a request half done.
 func Paced[T any](ctx context.Context, step func() (T, error)) (T, error) {
 	for start := time.Now(); ; {
 		got, err := step()

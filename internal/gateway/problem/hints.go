@@ -62,6 +62,8 @@ func hint(r *boardpb.Result) string {
 		return "send a new Idempotency-Key with each new request, and the same one only with an exact repeat"
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "loop" && r.Hint == "":
 		return "send the header Raftboard-Agent with your name, or name a loop from POST /loops"
+	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Loop != "" && r.Key == "":
+		return "open a new loop with POST /loops"
 	}
 	return routesOfCommands.Replace(r.Hint)
 }

@@ -1,8 +1,10 @@
 package problem
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -43,6 +45,10 @@ func titled(status int, members jsonform.Object) jsonform.Object {
 func members(r *boardpb.Result) (o jsonform.Object) {
 	r = proto.CloneOf(r)
 	r.Hint = hint(r)
+	if r.Field == "duration_ms" { // every request calls it ttl_ms
+		r.Field, r.Message = "ttl_ms", strings.Replace(r.Message, r.Field, "ttl_ms", 1)
+		r.Hint = cmp.Or(r.Hint, "leave it out for the default")
+	}
 	o.AddSet("detail", r.GetMessage())
 	return append(o, jsonform.Result(r)...)
 }

@@ -1,0 +1,41 @@
+package caller
+
+import (
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+const maxPaceWait = 3 * time.Second
+
+// pace makes one call to the node. The rate limit refuses the first call of a request at once, but
+// later ones wait for their turn. Otherwise a request that takes more calls than the limit allows
+// in a second could never pass. c is nil for a call that belongs to no request.
+func (c *Caller) pace(ctx context.Context, call func() *boardpb.Result) *boardpb.Result {
+	if c == nil || !c.hasCalled.Swap(true) {
+		return call()
+	}
+	giveUp := time.Now().Add(maxPaceWait)
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(giveUp.Add(time.Second)) {
+		giveUp = deadline.Add(-time.Second) // a write that the deadline cuts short has an unknown outcome
+	}
+	for {
+		res := call()
+		wait := time.Duration(res.GetRetryAfterMs()+1) * time.Millisecond // the node rounds down
+		if res.GetCode() != boardpb.Code_CODE_LIMIT_REQUESTS || wait > time.Until(giveUp) {
+			return res
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return res
+		}
+	}
+}
+
+// Watch is Node.Watch as one of a request's calls.
+func (c *Caller) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
+	return c.pace(ctx, func() *boardpb.Result { return c.Node.Watch(ctx, request, send) })
+}
