@@ -116,6 +116,7 @@ func (p *httpPort) Authenticate(r *http.Request, defaultName string) (inprocess.
 		defer known(ctx)
 	}
 	actor, refused := p.service.resolveActor(ctx)
+	conn.actor = actor
 	return conn, actor, refused
 }
 

@@ -24,22 +24,19 @@ type inProcessConn struct {
 	service *service
 	md      metadata.MD
 	peer    *peer.Peer
+	actor   *boardpb.Actor // as on a session, the board checks with each call that its credential still holds
 }
 
 func (c *inProcessConn) incoming(ctx context.Context) context.Context {
 	return metadata.NewIncomingContext(peer.NewContext(ctx, c.peer), c.md)
 }
 
-// admit checks the credential and the rate of calls, and gives the node its own copy of the request.
-func (c *inProcessConn) admit(ctx context.Context, own, request proto.Message) (*boardpb.Actor, *boardpb.Result) {
-	actor, refused := c.service.resolveActor(c.incoming(ctx))
-	if refused == nil {
-		refused = c.service.paces.take(actor)
+// admit checks the rate of calls, and gives the node its own copy of the request.
+func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
+	if refused := c.service.paces.take(c.actor); refused != nil {
+		return refused
 	}
-	if refused == nil {
-		refused = copyRequest(own, request)
-	}
-	return actor, refused
+	return copyRequest(own, request)
 }
 
 // copyRequest encodes and decodes, so that nothing reaches the node that gRPC could not have carried.
@@ -56,12 +53,11 @@ func copyRequest(own, request proto.Message) *boardpb.Result {
 
 func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	own := &wirepb.ApplyRequest{}
-	actor, refused := c.admit(ctx, own, request)
-	if refused != nil {
+	if refused := c.admit(own, request); refused != nil {
 		return c.service.applied(refused, nil)
 	}
 	began := time.Now()
-	answer := c.service.apply(ctx, actor, own)
+	answer := c.service.apply(ctx, c.actor, own)
 	c.service.metrics.Wrote(metrics.HTTP, own.GetCommand(), answer.Result, time.Since(began))
 	planted.Point("answer-send")
 	answer.Result = proto.CloneOf(answer.Result) // the state may remember the original
@@ -70,26 +66,24 @@ func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest)
 
 func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	own := &wirepb.ReadRequest{}
-	actor, refused := c.admit(ctx, own, request)
-	if refused != nil {
+	if refused := c.admit(own, request); refused != nil {
 		return c.service.failedRead(refused)
 	}
 	began := time.Now()
-	answer := c.service.read(ctx, actor, own)
+	answer := c.service.read(ctx, c.actor, own)
 	c.service.metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
 	return proto.CloneOf(answer) // it points into the state
 }
 
 func (c *inProcessConn) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
 	own := &wirepb.WatchRequest{}
-	actor, refused := c.admit(ctx, own, request)
-	if refused != nil {
+	if refused := c.admit(own, request); refused != nil {
 		return refused
 	}
 	// serveWatch gives up on a slow reader while send still blocks, but an HTTP handler must outlive its writes.
 	turn := make(chan struct{}, 1)
 	defer func() { turn <- struct{}{} }()
-	return c.service.serveWatch(ctx, actor, own, func(m *sending) error {
+	return c.service.serveWatch(ctx, c.actor, own, func(m *sending) error {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()

@@ -156,8 +156,11 @@ func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 // away. A command that was not done is tried again, at the next leader if need be, while
 // there is time: an election then costs its callers a pause and no error.
 func (s *service) propose(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
-	ctx, cancel := context.WithTimeout(ctx, proposeWithin())
-	defer cancel()
+	if until, bounded := ctx.Deadline(); !bounded || time.Until(until) > proposeWithin() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, proposeWithin())
+		defer cancel()
+	}
 	r, leader := s.proposeOnce(ctx, c)
 	return s.proposeAgain(ctx, c, r, leader)
 }

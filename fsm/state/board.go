@@ -368,12 +368,17 @@ func (b *board) maxBytes() uint64 { return cmp.Or(b.settings.GetMaxBoardBytes(),
 
 // idemOrder finds the idempotency keys that lapse first, and counts them per principal.
 type idemOrder struct {
-	byTime  btree.Map[string, string] // time id → id
-	byOwner btree.Map[string, string] // principal NUL time id → id
-	count   map[string]int            // by principal
+	byTime  *btree.Map[string, string] // time id → id
+	byOwner *btree.Map[string, string] // principal NUL time id → id
+	count   map[string]int             // by principal
 }
 
-func newIdemOrder() idemOrder { return idemOrder{count: map[string]int{}} }
+func newIdemOrder() idemOrder {
+	// Each write of a lane deletes a key and adds one. If the keys just fill a node, that merges and
+	// splits it every time, so the nodes are small.
+	const degree = 6
+	return idemOrder{byTime: btree.NewMap[string, string](degree), byOwner: btree.NewMap[string, string](degree), count: map[string]int{}}
+}
 
 // Stranded counts the keys with a live entry, or a lease that is not free, which a new
 // table would leave without a namespace or under another mode. Linear in the board: an

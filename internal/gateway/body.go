@@ -14,6 +14,8 @@ import (
 
 const (
 	maxBodyBytes = 4 << 20 // as for one gRPC message
+	// smallBodyBytes is how much memory a caller gets before it has sent the bytes.
+	smallBodyBytes = 16 << 10
 	// maxBodyDepth leaves room around a value of the 64 levels that a board takes.
 	maxBodyDepth = 128
 )
@@ -26,7 +28,12 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 	}
 	var body []byte
 	var err error
-	if r.ContentLength <= maxBodyBytes {
+	if 0 < r.ContentLength && r.ContentLength <= smallBodyBytes {
+		var n int
+		body = make([]byte, r.ContentLength)
+		n, err = io.ReadFull(r.Body, body)
+		body = body[:n]
+	} else if r.ContentLength <= maxBodyBytes {
 		body, err = io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1))
 	}
 	switch {
@@ -39,7 +46,7 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 	case err != nil:
 		refuseUnread(w, r, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "body",
 			Message: "the body cannot be read: " + err.Error(), Hint: "send the request again"})
-	case tooDeep(body):
+	case tooDeep(body) && !r.URL.Query().Has("text"): // routes that parse the body refuse that parameter first
 		problem.Write(w, &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Field: "body", Limit: maxBodyDepth,
 			Message: fmt.Sprintf("the body is nested deeper than %d levels", maxBodyDepth), Hint: "flatten the value, or store it as a string"})
 	default:

@@ -21,7 +21,10 @@ type clientPool struct {
 	maxIdle int
 }
 
-type identity struct{ credential, principal, actingFor string }
+type identity struct {
+	credential, principal, actingFor string
+	roles                            uint64 // a bit for each
+}
 
 type pooledClient struct {
 	client *client.Client
@@ -36,7 +39,10 @@ func newClientPool() *clientPool {
 
 // acquire returns the client of an actor that conn has just authenticated.
 func (p *clientPool) acquire(conn inprocess.Conn, actor *boardpb.Actor) *pooledClient {
-	id := identity{actor.Credential, actor.Principal, actor.ActingFor}
+	id := identity{actor.Credential, actor.Principal, actor.ActingFor, 0}
+	for _, role := range actor.Roles {
+		id.roles |= 1 << role
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.clients[id]

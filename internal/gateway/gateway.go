@@ -37,7 +37,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuseUnread(w, r, refused)
 		return
 	}
-	if r.Method == http.MethodGet && r.URL.Path == "/openapi.json" {
+	if r.Method == http.MethodGet && r.URL.Path == "/openapi.json" && r.ContentLength == 0 {
 		g.api.ServeHTTP(w, r)
 		return
 	}

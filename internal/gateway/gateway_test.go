@@ -78,6 +78,9 @@ func TestForeignHostsAndOriginsAreRefusedWithAuthOff(t *testing.T) {
 func TestLargeDeepAndSlowRequestsAreRefusedInTime(t *testing.T) {
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		const host = "Host: localhost"
+		if status, body := exchange(t, c, 0, post(appendPath+"?text", strings.Repeat("[0m", 999), host)); status != 200 {
+			t.Errorf("brackets in plain text: %d %s", status, body)
+		}
 		for _, path := range []string{appendPath, "/mcp"} {
 			for _, tc := range []struct {
 				name, request string
@@ -152,7 +155,9 @@ func TestANodeThatStopsAnswersRequestsThatWait(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second) // longer than a request may take to arrive
 		began := time.Now()
-		c.Stop(0)
+		if err := c.Stop(0); err != nil {
+			t.Error(err)
+		}
 		if a, b := <-statuses, <-statuses; a != 503 || b != 503 || time.Since(began) > 5*time.Second {
 			t.Errorf("%d and %d after %v, want 503", a, b, time.Since(began))
 		}

@@ -6,7 +6,7 @@ import (
 
 // Result is the answer to a write.
 func Result(r *boardpb.Result) Object {
-	var o Object
+	o := make(Object, 0, 6) // enough for a plain write
 	if r.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
 		o.Add("code", Word(r))
 	} else {

@@ -16,17 +16,19 @@ const mostAttempts = 4
 // four attempts, and the fourth conflict is reported; S1, S2: one identity, one effect, one
 // answer. An operation that repeated another one under its identity was acknowledged by the
 // first answer, and so it is compared with that.
-func Answers(ops []history.Op, a *Order) (found []Finding) {
+func Answers(ops []history.Op, a *Order) (found []Finding) { return answers(ops, a, false) }
+
+func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 	first, again := identities(a)
 	for i := range ops {
 		if op := &ops[i]; !op.Kind.Reads() {
-			found = append(found, answer(op, a.ByCall(op.CallID()), first)...)
+			found = append(found, answer(op, a.ByCall(op.CallID()), first, overHTTP)...)
 		}
 	}
 	return append(found, again...)
 }
 
-func answer(op *history.Op, records []*history.Applied, first map[place]*history.Applied) (found []Finding) {
+func answer(op *history.Op, records []*history.Applied, first map[place]*history.Applied, overHTTP bool) (found []Finding) {
 	var done []*history.Applied
 	var repeated *history.Applied // what was answered again under this operation's call_id
 	attempts, reported := map[identity]bool{}, false
@@ -35,7 +37,7 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 			reported = true
 			continue
 		}
-		if gatewayStep(op, r.Command) {
+		if overHTTP && gatewayStep(op, r.Command) {
 			continue
 		}
 		attempts[identityOf(r)] = true
@@ -53,7 +55,7 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 	}
 	say := func(f Finding) { found = append(found, f.of(op.ID)) }
 	switch {
-	case len(done) > 1 && (op.Kind == history.Keepalive || op.Kind == history.Renew && done[0].Command.Seq == 0): // a retry has no identity: doing it twice is doing it once
+	case len(done) > 1 && (op.Kind == history.Keepalive || overHTTP && op.Kind == history.Renew): // a retry has no identity: doing it twice is doing it once
 		if op.Outcome == history.Failed {
 			say(violation("R3", "a %s that was answered %s was done", op.Kind, op.Result.Answer).at(done[0].Index))
 		}

@@ -21,7 +21,7 @@ import (
 // found by then is drawn.
 func Picture(w io.Writer, h *history.History, key string, patience time.Duration) error {
 	ops := h.Ops
-	if order, found := Agree(h); trusted(append(found, Answers(h.Ops, order)...)) {
+	if order, found := Agree(h); trusted(append(found, answers(h.Ops, order, h.Run.OverHTTP())...)) {
 		ops = Cut(h.Ops, order)
 	}
 	var events []porcupine.Operation

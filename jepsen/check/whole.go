@@ -43,7 +43,7 @@ func Whole(h *history.History) Judgement {
 	windows, more := Leases(e.order)
 	e.windows = windows
 	found = append(found, more...)
-	found = append(found, Answers(h.Ops, e.order)...)
+	found = append(found, answers(h.Ops, e.order, h.Run.OverHTTP())...)
 	if trusted(found) {
 		e.decided = Cut(h.Ops, e.order)
 	}

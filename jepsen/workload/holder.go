@@ -174,9 +174,9 @@ func (o *holder) step(lease heldLease) {
 	case n < 80:
 		o.fenced(lease)
 	case n < 92:
-		o.call(o.under(lease, history.Renew), lease.renew)
+		_ = o.call(o.under(lease, history.Renew), lease.renew) // the history has the outcome
 	default:
-		o.call(o.under(lease, history.Delete), lease.deleteKey)
+		_ = o.call(o.under(lease, history.Delete), lease.deleteKey)
 	}
 }
 

@@ -26,8 +26,8 @@ type verbatim []byte
 // decodeBody reads the body as JSON whatever its content type says, because `curl -d` calls it a
 // form. Unlike encoding/json, it refuses repeated members, names in the wrong case and broken text.
 func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
-	body, err := io.ReadAll(r.Body) // the gateway has bounded it
-	if err != nil {
+	body := make([]byte, max(r.ContentLength, 0)) // the gateway has bounded and measured it
+	if _, err := io.ReadFull(r.Body, body); err != nil {
 		return badRequest("body", "send the request again", "the body could not be read: %v", err)
 	}
 	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {

@@ -134,7 +134,7 @@ func unknownName(kind, name string, known, misplaced []field, move string) error
 
 // parse stores text in v, or appends it if v is a slice. A refusal calls the field name.
 func (f *field) parse(name, text string, v reflect.Value) error {
-	valid := true
+	var valid bool
 	switch {
 	case v.Kind() == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))

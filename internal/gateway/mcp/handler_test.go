@@ -155,7 +155,9 @@ func TestAWaitSendsKeepalivesAndEndsWithItsCallerOrNode(t *testing.T) {
 		answer := make(chan string)
 		go func() { answer <- wait(t.Context()) }()
 		time.Sleep(time.Second)
-		c.Stop(0)
+		if err := c.Stop(0); err != nil {
+			t.Error(err)
+		}
 		wantText(t, <-answer, `unavailable.*"isError":true`)
 	})
 }
