@@ -2,8 +2,9 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -57,7 +58,8 @@ func (c *Client) ReserveKey() (key string, release func()) {
 		ls.byName[l.name] = l
 	}
 	l.counter++
-	return fmt.Sprintf("%s%0*x", l.name, counterDigits, l.counter), sync.OnceFunc(func() {
+	digits := strconv.FormatUint(l.counter, 16)
+	return l.name + strings.Repeat("0", counterDigits-len(digits)) + digits, sync.OnceFunc(func() {
 		ls.mu.Lock()
 		defer ls.mu.Unlock()
 		ls.free = append(ls.free, l)

@@ -80,7 +80,10 @@ func keyed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 		return r
 	}
 	board, own := x.IdemCount(me)
-	oldest, mine := x.OldestIdem(me, 4)
+	oldest, mine := x.OldestIdem(me, 1)
+	if len(oldest) > 0 && lapsed(oldest[0]) { // otherwise none has lapsed
+		oldest, mine = x.OldestIdem(me, 4)
+	}
 	// A few that lapsed go with every new one, so the memory never grows past its use.
 	for _, k := range append(mine, oldest...) {
 		if lapsed(k) && x.Kept(k.Id) != nil {
