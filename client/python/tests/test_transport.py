@@ -124,9 +124,17 @@ def test_the_constructor_refuses_bad_settings_without_showing_secrets(bad):
     assert "secret" not in str(refused.value)
 
 
+@pytest.mark.parametrize("content", [b"", b"\n", "secret".encode("utf-16"), b"secret\nsecret"])
+def test_a_file_without_a_token_is_refused(tmp_path, content):
+    (tmp_path / "my.token").write_bytes(content)
+    with pytest.raises(ValueError, match=r"my\.token holds no token") as refused:
+        raftboard.Board(token_file=tmp_path / "my.token")
+    assert "secret" not in str(refused.value)
+
+
 def test_settings_come_from_the_environment_and_a_token_file_is_read_again(cluster, monkeypatch, tmp_path):
     file, old = tmp_path / "token", cluster.token("rotated")
-    file.write_text(old + "\n")
+    file.write_text(old + "\r\n", encoding="utf-8-sig")
     with monkeypatch.context() as patch:
         for name, value in dict(
             URL=",".join(cluster.urls), CACERT=cluster.cacert, TOKEN_FILE=file, TIMEOUT="1m"

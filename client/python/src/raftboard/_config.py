@@ -51,7 +51,10 @@ def check_header(name: str, value: str) -> str:
 
 
 def read_token(path: str) -> str:
-    return check_header(path, Path(path).read_text(encoding="utf-8").strip())
+    token = Path(path).read_text(encoding="utf-8-sig", errors="replace").strip()
+    if not re.fullmatch("[!-~]+", token):
+        raise ValueError(f"{path} holds no token: save the output of `raftboard token create NAME` there, as UTF-8")
+    return token
 
 
 def parse_urls(urls: str | Sequence[str] | None, needs_tls: bool) -> list[SplitResult]:

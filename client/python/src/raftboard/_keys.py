@@ -95,7 +95,7 @@ class KeyCalls(Client):
     async def delete(
         self, key: str, *, if_version: int | None = None, lease: str | None = None, idempotency_key: str | None = None
     ) -> Result:
-        """Delete a key. The result is false after a conflict."""
+        """Delete a key. A shared key needs the version that you read. The result is false after a conflict."""
         query = dict(if_version=if_version, lease=lease)
         return await self._write(Request("DELETE", f"keys/{key}", query=query, key=idempotency_key or None))
 

@@ -3,6 +3,7 @@
 import json
 import math
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Any, Self
 
 Object = dict[str, Any]
@@ -10,6 +11,20 @@ Object = dict[str, Any]
 
 def encode(value: Any) -> bytes:
     return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+
+
+def decode(document: bytes) -> Any:
+    try:
+        return json.loads(document)
+    except ValueError:  # Python refuses integers of thousands of digits, which other clients can store.
+        return json.loads(document, parse_int=_integer)
+
+
+def _integer(digits: str) -> int | Decimal:
+    try:
+        return int(digits)
+    except ValueError:
+        return Decimal(digits)
 
 
 def given(**members: Any) -> Object:

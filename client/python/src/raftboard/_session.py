@@ -1,7 +1,6 @@
 """Failover and exactly-once retries. The coroutines of this module run on the engine."""
 
 import asyncio
-import json
 import secrets
 import ssl
 from concurrent.futures import Future
@@ -15,7 +14,7 @@ from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
 from ._errors import Error, NotDone, UnknownOutcome, refusal
 from ._http import Node, NotANode, Response
 from ._lanes import Lane
-from ._records import Object, encode, given
+from ._records import Object, decode, encode, given
 
 FIRST_TRY = 2.0  # Doubles after each try that runs out of time.
 MAX_IN_FLIGHT = 64
@@ -241,7 +240,7 @@ class Call:
 
 def _decode(response: Response) -> Object:
     with suppress(ValueError):
-        answer = json.loads(response.body)
+        answer = decode(response.body)
         is_problem = response.headers.get("content-type", "").startswith("application/problem+json")
         if isinstance(answer, dict) and (
             response.status == 200 or (is_problem and answer.keys() & {"code", "outcome"})
