@@ -31,9 +31,12 @@ def curl(options):
     def post(path, body):
         headers = "Raftboard-As: alice", "Content-Type: application/json", "Accept: application/json, text/event-stream"
         url = options["url"] + (path if path.startswith("/") else f"/v1/boards/{options['board']}/{path}")
-        retries = "--retry", "5", f"-HIdempotency-Key: {uuid.uuid4()}"  # A stalled node answers 503.
-        flags = "-sS", "--noproxy", "*", *retries, *(f"-H{header}" for header in headers)
-        return json.loads(re.findall("{.*", output("curl", *flags, "-d", body, url))[-1])
+        flags = "-sS", "--noproxy", "*", f"-HIdempotency-Key: {uuid.uuid4()}", *(f"-H{header}" for header in headers)
+        for _ in range(20):  # After a stall, a node may hang up or run out of time.
+            answer = output("curl", *flags, "-d", body, url)
+            if "{" in answer and not re.search('"(unavailable|read_timeout|Request Timeout)', answer):
+                return json.loads(answer[answer.index("{") :])
+        pytest.fail(f"the last answer was {answer!r}")
 
     return post
 
