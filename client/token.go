@@ -27,7 +27,7 @@ func (t tokens) current() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the token file cannot be read: %w", err)
 	}
-	text := strings.TrimSpace(string(data))
+	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
 	if text == "" { // a shell empties it before the command runs that writes the next token
 		return "", fmt.Errorf("the token file %s is empty", t.file)
 	}

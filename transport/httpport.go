@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/subtle"
 	"errors"
 	"log"
 	"net"
@@ -9,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
 )
@@ -40,6 +43,7 @@ type httpConn struct {
 	opened time.Time
 	verify sync.Once
 	peer   peer.Peer
+	last   atomic.Pointer[inProcessConn] // the caller of the last request that was let in
 }
 
 type httpConnKey struct{}
@@ -85,6 +89,12 @@ func (s *Server) serveHTTP() {
 }
 
 func (p *httpPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") && r.ProtoMajor == 2 {
+		w.Header().Set("Content-Type", "application/grpc")
+		w.Header().Set("Grpc-Status", "3") // InvalidArgument
+		w.Header().Set("Grpc-Message", "this is the HTTP port, not the gRPC port (8970 by default)")
+		return
+	}
 	// Only a handshake checks a certificate's authority and expiry, so connections must not last for ever.
 	if time.Since(r.Context().Value(httpConnKey{}).(*httpConn).opened) > connAge {
 		w.Header().Set("Connection", "close")
@@ -102,11 +112,15 @@ func (p *httpPort) IsOwnHost(host string) bool {
 
 func (p *httpPort) Authenticate(r *http.Request, defaultName string) (inprocess.Conn, *boardpb.Actor, *boardpb.Result) {
 	from := r.Context().Value(httpConnKey{}).(*httpConn)
+	tokens, names := r.Header["Authorization"], r.Header["Raftboard-As"]
+	if last := from.last.Load(); last != nil && last.sameCaller(tokens, names, defaultName) {
+		return last, last.actor, nil
+	}
 	if r.TLS != nil {
 		from.verify.Do(func() { from.peer.AuthInfo = p.service.wire.files.AuthInfo(*r.TLS) })
 	}
 	conn := &inProcessConn{service: p.service, peer: &from.peer,
-		md: metadata.MD{TokenHeader: r.Header["Authorization"], AsHeader: r.Header["Raftboard-As"], UserHeader: {defaultName}}}
+		md: metadata.MD{TokenHeader: tokens, AsHeader: names, UserHeader: {defaultName}}}
 	ctx := conn.incoming(r.Context())
 	if p.service.auth != AuthOff {
 		ctx, err := p.service.atTheDoor(ctx, nil)
@@ -116,8 +130,21 @@ func (p *httpPort) Authenticate(r *http.Request, defaultName string) (inprocess.
 		defer known(ctx)
 	}
 	actor, refused := p.service.resolveActor(ctx)
+	if refused != nil {
+		return nil, nil, refused
+	}
 	conn.actor = actor
-	return conn, actor, refused
+	from.last.Store(conn)
+	return conn, actor, nil
+}
+
+// sameCaller tells whether a request has this connection's credential, and that it still holds.
+// Behind a proxy, several callers share a connection, so tokens are compared in constant time.
+func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) bool {
+	sameSecret := func(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
+	n := c.service.node.Load()
+	return slices.EqualFunc(c.md[TokenHeader], tokens, sameSecret) && slices.Equal(c.md[AsHeader], names) && c.md[UserHeader][0] == defaultName &&
+		n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
 }
 
 // drain refuses new requests, and waits until the running ones have answered or ctx ends.

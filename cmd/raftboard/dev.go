@@ -69,6 +69,9 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		if s.GRPCAddr() != "127.0.0.1:8970" {
 			endpoint = "export RAFTBOARD_ENDPOINTS=" + s.GRPCAddr() + "; "
 		}
+		if s.HTTPAddr() != "" && s.HTTPAddr() != defaultHTTPAddr {
+			a.warn("For Python: export RAFTBOARD_URL=http://%s", s.HTTPAddr())
+		}
 		a.warn("gRPC %s is ready. Try: %sraftboard append facts/hello '\"world\"'; raftboard list; raftboard watch",
 			s.GRPCAddr(), endpoint)
 	})

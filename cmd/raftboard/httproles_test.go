@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -61,6 +62,30 @@ func TestATokenMadeOverHTTPHasOnlyItsRoleAndScope(t *testing.T) {
 	loop := regexp.MustCompile(`l-\w{16}`).FindString(call(narrow, 200, "POST", "/boards/default/loops", `{"ttl_ms":3600000}`))
 	call(narrow, 200, "POST", "/boards/default/hooks/claude-code?loop="+loop, `{"hook_event_name":"PostToolBatch"}`)
 	call(narrow, 403, "GET", "/boards/default/events", "")
+
+	// A connection remembers its last caller, and must notice a revocation that comes by another one.
+	call(bob, 200, "GET", "/whoami", "")
+	bobs := c
+	c = &http.Client{Transport: &http.Transport{TLSClientConfig: files.Dialling("127.0.0.1"), DisableKeepAlives: true}}
 	call(alice, 200, "DELETE", "/tokens/"+id, "")
+	c = bobs
+	call(bob, 401, "GET", "/no-such-route", "")
 	call(bob, 401, "GET", "/whoami", "")
+
+	commandLine{T: t}.check(os.WriteFile(filepath.Join(dir, "token"), []byte("\ufeff"+alice+"\r\n"), 0o600))
+	if _, errs, status := raftboard(t, dir, nil, "list", "--endpoints", grpcAddr, "--cacert", node.CA, "--token-file", "token"); status != 0 {
+		t.Errorf("a token file as Windows saves it: %s", errs)
+	}
+	if _, errs, _ := raftboard(t, dir, nil, "list", "--endpoints", addr, "--cacert", node.CA, "--token", alice); !strings.Contains(errs, "not the gRPC port") {
+		t.Errorf("gRPC at the HTTP port: %s", errs)
+	}
+}
+
+func TestPlainGRPCAtTheHTTPPortNamesTheMistake(t *testing.T) {
+	t.Parallel()
+	addr := listenAddr(t)
+	launchNode(t, "--http-addr", addr)
+	if _, errs, _ := raftboard(t, t.TempDir(), nil, "list", "--endpoints", addr); !strings.Contains(errs, "not the gRPC port") {
+		t.Error(errs)
+	}
 }

@@ -78,6 +78,9 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	if server.Token {
 		a.warn("export RAFTBOARD_TOKEN before you start the host")
 	}
+	if o.url != "" && a.g.tls.CA != "" {
+		a.warn("the host must trust %s: for most hosts, name it in NODE_EXTRA_CA_CERTS or SSL_CERT_FILE", fromRoot(a.g.tls.CA))
+	}
 	if o.agent != "" {
 		a.warn("all sessions under the name %s count as one agent: give each its own --agent", o.agent)
 	}

@@ -75,7 +75,7 @@ func (g *globals) checkToken() error {
 	if err != nil {
 		return exitcode.Usagef("--token-file my.token", "the token file cannot be read: %v", err)
 	}
-	text := strings.TrimSpace(string(data))
+	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
 	if text == "" {
 		return exitcode.Usagef("raftboard token create NAME > "+g.tokenFile, "the token file %s is empty", g.tokenFile)
 	}

@@ -24,7 +24,7 @@ const (
 	DefaultFileWaitMs      = 600_000
 )
 
-// SurfaceNames are the surfaces that a board can be without (SPEC X-9), as its settings name them.
+// SurfaceNames are the surfaces that a board can be without, as its settings name them.
 func SurfaceNames() map[Surface]string {
 	return map[Surface]string{
 		Surface_SURFACE_KV: "keys", Surface_SURFACE_LEASE: "leases", Surface_SURFACE_PHASE: "phases",

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -16,6 +17,9 @@ var (
 
 // ErrNoGRPC is what a caller is told at a port that speaks TLS and nothing of gRPC's, as that of Raft.
 var ErrNoGRPC = errors.New("this port speaks TLS and no gRPC")
+
+// ErrHTTPPort is what a caller is told at a port that answers in plain HTTP.
+var ErrHTTPPort = errors.New("this is an HTTP port, not the gRPC port (8970 by default)")
 
 // TLS says by the first byte what a message is. Neither HTTP/2 nor the hello of the Raft port
 // begins like that.
@@ -48,6 +52,8 @@ func (o *opening) Read(b []byte) (int, error) {
 	if n > 0 {
 		if wrong := o.judge(b[0]); wrong != nil {
 			n, err = 0, wrong
+		} else if !o.accept && bytes.HasPrefix(b[:n], []byte("HTTP/1.")) {
+			n, err = 0, ErrHTTPPort
 		}
 	}
 	if o.failed != nil && tells(err) {

@@ -20,6 +20,7 @@ import (
 type api struct {
 	version   string
 	endpoints []*endpoint // those with the fewest wildcards first
+	byMethod  map[string][]*endpoint
 	document  func() ([]byte, error)
 	loops     lease.Loops
 
@@ -35,7 +36,7 @@ type endpoint struct {
 
 // New returns the handler of all routes. It expects the caller in each request's context.
 func New(version string) http.Handler {
-	a := &api{version: version}
+	a := &api{version: version, byMethod: map[string][]*endpoint{}}
 	groups := a.groups()
 	a.document = sync.OnceValues(func() ([]byte, error) { return openAPI(version, groups) })
 	for _, g := range groups {
@@ -44,6 +45,9 @@ func New(version string) http.Handler {
 		}
 	}
 	slices.SortStableFunc(a.endpoints, func(x, y *endpoint) int { return strings.Count(x.path, "{") - strings.Count(y.path, "{") })
+	for _, e := range a.endpoints {
+		a.byMethod[e.method] = append(a.byMethod[e.method], e)
+	}
 	return a
 }
 
@@ -58,8 +62,8 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
-	for _, e := range a.endpoints {
-		if e.method == method && e.matches(segments) {
+	for _, e := range a.byMethod[method] {
+		if e.matches(segments) {
 			q := &request{w: w, r: r, ctx: r.Context(), loops: &a.loops, api: a, endpoint: e, segments: segments}
 			q.serve()
 			return
