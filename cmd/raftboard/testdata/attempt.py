@@ -15,6 +15,7 @@ try:
             with board.claim(key) as lease:
                 assert lease
         else:
-            board.request("POST", "memory", {"command": "create", "path": key, "file_text": text})
+            loop = board.request("POST", "loops", {"ttl_ms": 600_000})["loop"]
+            board.request("POST", "memory", {"command": "create", "path": key, "file_text": text}, loop=loop)
 except raftboard.Error as error:
     sys.exit(f"{error.code}: {error.message}")

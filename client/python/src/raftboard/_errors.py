@@ -12,7 +12,7 @@ class Error(Exception):
         super().__init__(problem)
         self.json = problem
         self.code: str = problem.get("code") or problem.get("outcome", "")
-        self.message: str = problem.get("message", "")
+        self.message: str = problem.get("message") or problem.get("text", "")  # a refused tool has only text
         self.hint: str = problem.get("hint", "")
 
     @classmethod
