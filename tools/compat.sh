@@ -35,7 +35,10 @@ check_api() {
 }
 
 check_behaviour() {
-  git archive "$released" cmd/raftboard/testdata/script | tar -x -C "$old"
+  git archive "$released" cmd/raftboard/{testdata/script,main_test.go} | tar -x -C "$old"
+  # The released scripts pick ports that the kernel may give to another socket before they listen.
+  cp cmd/raftboard/ports_test.go "$old/cmd/raftboard"
+  sed -i.orig 's/freeAddr(ts)/unusedAddr()/' "$old/cmd/raftboard/main_test.go"
   sed -i.orig -f deploy/internal/compat/testdata/scripts.sed "$old"/cmd/raftboard/testdata/script/*.txtar
   cp -R deploy/internal/compat/testdata/overlay/. "$old"
   go build -C "$old" -buildvcs=false -o "$scratch/old" ./cmd/raftboard

@@ -45,7 +45,7 @@ func launchTrioIn(t testing.TB, zones ...string) *trio {
 	t.Helper()
 	c := &trio{t: t, nodes: map[string]*background{}}
 	names := []string{"n1", "n2", "n3"}
-	addrs := []string{listenAddr(t), listenAddr(t), listenAddr(t)}
+	addrs := []string{unusedAddr(), unusedAddr(), unusedAddr()}
 	c.endpoints = strings.Join(addrs, ",")
 	for i, name := range names {
 		c.nodes[name] = launchWith(t, []string{"TZ=" + zones[i]}, "serve", "--auth", "off", "--data-dir", t.TempDir(), "--node-name", name, "--bootstrap-expect", "3",

@@ -11,7 +11,7 @@ import (
 
 func TestHTTPAnswersWithTheJSONOfTheCommandLine(t *testing.T) {
 	t.Parallel()
-	addr, dir := listenAddr(t), t.TempDir()
+	addr, dir := unusedAddr(), t.TempDir()
 	node := launch(t, "dev", "--grpc-addr", addr, "--http-addr", "127.0.0.1:0")
 	url := regexp.MustCompile(`http://[\d.:]+`).FindString(node.says("HTTP is at"))
 	command := func(line string) string {

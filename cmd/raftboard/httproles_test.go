@@ -13,7 +13,7 @@ import (
 
 func TestATokenMadeOverHTTPHasOnlyItsRoleAndScope(t *testing.T) {
 	t.Parallel()
-	dir, addr := t.TempDir(), listenAddr(t)
+	dir, addr := t.TempDir(), unusedAddr()
 	for _, line := range []string{"cert ca --out .", "cert issue --ca . --out . --name n1 --host 127.0.0.1"} {
 		if _, errs, status := raftboard(t, dir, nil, strings.Fields(line)...); status != 0 {
 			t.Fatal(errs)
@@ -83,7 +83,7 @@ func TestATokenMadeOverHTTPHasOnlyItsRoleAndScope(t *testing.T) {
 
 func TestPlainGRPCAtTheHTTPPortNamesTheMistake(t *testing.T) {
 	t.Parallel()
-	addr := listenAddr(t)
+	addr := unusedAddr()
 	launchNode(t, "--http-addr", addr)
 	if _, errs, _ := raftboard(t, t.TempDir(), nil, "list", "--endpoints", addr); !strings.Contains(errs, "not the gRPC port") {
 		t.Error(errs)

@@ -107,7 +107,7 @@ func (c *child) await(ts *testscript.TestScript, text string) {
 
 // cmdDev starts a dev node on a free port and points the script at it: dev [FLAGS].
 func cmdDev(ts *testscript.TestScript, _ bool, args []string) {
-	addr := freeAddr(ts)
+	addr := unusedAddr()
 	c := start(ts, append([]string{"dev", "--grpc-addr", addr}, args...)...)
 	c.await(ts, " is ready.")
 	ts.Setenv("RAFTBOARD_ENDPOINTS", addr)
@@ -163,7 +163,7 @@ func cmdCapture(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // cmdPort puts a free address into a variable: port NAME.
-func cmdPort(ts *testscript.TestScript, _ bool, args []string) { ts.Setenv(args[0], freeAddr(ts)) }
+func cmdPort(ts *testscript.TestScript, _ bool, args []string) { ts.Setenv(args[0], unusedAddr()) }
 
 // cmdBusy listens on an address until the script ends: busy NAME.
 func cmdBusy(ts *testscript.TestScript, _ bool, args []string) {
@@ -209,13 +209,6 @@ func cmdUnescape(ts *testscript.TestScript, _ bool, args []string) {
 	text, err := strconv.Unquote(`"` + strings.ReplaceAll(args[1], `"`, `\"`) + `"`)
 	ts.Check(err)
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))
-}
-
-func freeAddr(ts *testscript.TestScript) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	ts.Check(err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // raftboard runs the binary to its end, in dir, and gives what it said.

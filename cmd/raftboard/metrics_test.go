@@ -11,7 +11,7 @@ import (
 // compiles and exports nothing of Raft.
 func TestAScrapeShowsRaftItsStoreAndTheBoards(t *testing.T) {
 	t.Parallel()
-	admin := listenAddr(t)
+	admin := unusedAddr()
 	_, addr := launchNode(t, "--admin-addr", admin)
 	if _, stderr, status := raftboard(t, t.TempDir(), nil, "append", "facts/a", "1", "--endpoints", addr); status != 0 {
 		t.Fatal(stderr)

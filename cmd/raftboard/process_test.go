@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -112,19 +111,9 @@ func (b *background) signal(s syscall.Signal) {
 	}
 }
 
-func listenAddr(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func launchNode(t *testing.T, flags ...string) (*background, string) {
 	t.Helper()
-	addr := listenAddr(t)
+	addr := unusedAddr()
 	b := launch(t, append([]string{"serve", "--auth", "off", "--data-dir", t.TempDir(), "--node-name", "n1",
 		"--bootstrap-expect", "1",
 		"--grpc-addr", addr, "--raft-addr", "127.0.0.1:0", "--admin-addr", "", "--log-format", "text"}, flags...)...)
@@ -171,7 +160,7 @@ func TestASecondSignalEndsADrainAtOnce(t *testing.T) {
 // name is not in its own way.
 func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 	t.Parallel()
-	node := launch(t, "dev", "--grpc-addr", listenAddr(t))
+	node := launch(t, "dev", "--grpc-addr", unusedAddr())
 	ready := node.says(" is ready.")
 	endpoint := strings.Fields(ready)[1]
 	call := func(args ...string) string {
@@ -204,7 +193,7 @@ func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 // the message it was at is there whole or not at all. It goes on at once under the same name.
 func TestT13AKilledWriterLeavesWholeMessagesOnADesk(t *testing.T) {
 	t.Parallel()
-	node := launch(t, "dev", "--grpc-addr", listenAddr(t))
+	node := launch(t, "dev", "--grpc-addr", unusedAddr())
 	env := []string{"RAFTBOARD_ENDPOINTS=" + strings.Fields(node.says(" is ready."))[1]}
 	const lives, each = 3, 3
 	var acknowledged []string
@@ -239,7 +228,7 @@ func TestT13AKilledWriterLeavesWholeMessagesOnADesk(t *testing.T) {
 
 func TestRunWindsUpWhenItIsInterrupted(t *testing.T) {
 	t.Parallel()
-	node := launch(t, "dev", "--grpc-addr", listenAddr(t))
+	node := launch(t, "dev", "--grpc-addr", unusedAddr())
 	endpoint := strings.Fields(node.says(" is ready."))[1]
 	b := launch(t, "run", "--claim", "claims/k", "--endpoints", endpoint, "--", "sh", "-c",
 		"trap 'echo wound up >&2; exit 3' TERM; echo up >&2; sleep 3600 & wait")
@@ -259,7 +248,7 @@ func TestRunWindsUpWhenItIsInterrupted(t *testing.T) {
 // T-93: a first start that is killed half-way is no obstacle for the second.
 func TestT93AStartKilledHalfWayCanBeRepeated(t *testing.T) {
 	t.Parallel()
-	data, addr := t.TempDir(), listenAddr(t)
+	data, addr := t.TempDir(), unusedAddr()
 	first := launch(t, "dev", "--grpc-addr", addr, "--data-dir", data, "--log-level", "debug")
 	first.says("raftboard") // the first thing it says, long before it is ready
 	first.signal(syscall.SIGKILL)
