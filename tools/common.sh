@@ -27,10 +27,15 @@ packaged_tool() {
 
 # python_tools puts Python, its checkers, the libraries that we test against, and Node on PATH.
 python_tools() {
-  local packages=(python=3.11.17 pip=26.2.1 pytest=9.1.1 ruff=0.16.9 mypy=2.3.0
-    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=24.16.0)
+  conda_tools python python=3.11.17 pip=26.2.1 pytest=9.1.1 ruff=0.16.9 mypy=2.3.0 \
+    langgraph=1.1.3 langgraph-checkpoint=4.0.1 mcp=1.28.1 nodejs=24.16.0
+}
+
+# conda_tools NAME PACKAGE... installs packages from conda-forge once and puts their programs on PATH.
+conda_tools() {
+  local packages=("${@:2}")
   local prefix program
-  prefix=$cache/python-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
+  prefix=$cache/$1-$(cksum <<<"${packages[*]}" | cut -d' ' -f1)
   if [ ! -e "$prefix/.complete" ]; then
     for program in micromamba flock; do
       if ! command -v "$program" >/dev/null; then
