@@ -1,0 +1,69 @@
+//go:build deploy
+
+package machines
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// Repository returns the root of the checkout.
+func Repository(t T) string {
+	t.Helper()
+	module, err := exec.Command("go", "env", "GOMOD").Output()
+	check(t, err)
+	return filepath.Dir(string(module))
+}
+
+// Blocks returns the code blocks marked sh between a heading and the next one, in a page such as "docs/deploy.md".
+// A block may be indented, as in a list. The test fails if there is none.
+func Blocks(t T, page, heading string) []string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(Repository(t), page))
+	check(t, err)
+	var blocks []string
+	var section, indent string
+	var fenced, wanted bool
+	for line := range strings.Lines(string(text)) {
+		switch trimmed := strings.TrimSpace(line); {
+		case strings.HasPrefix(trimmed, "```"):
+			fenced, wanted = !fenced, section == heading && trimmed == "```sh"
+			if wanted {
+				indent, _, _ = strings.Cut(line, "`")
+				blocks = append(blocks, "")
+			}
+		case wanted:
+			blocks[len(blocks)-1] += strings.TrimPrefix(line, indent)
+		case !fenced && strings.HasPrefix(line, "#"):
+			section = strings.TrimLeft(trimmed, "# ")
+		}
+	}
+	if len(blocks) == 0 {
+		t.Fatalf("%s has no sh block under the heading %q", page, heading)
+	}
+	return blocks
+}
+
+// Follow runs all Blocks under a heading.
+func (m *Machine) Follow(page, heading string) string {
+	m.network.t.Helper()
+	return m.Run(strings.Join(Blocks(m.network.t, page, heading), ""))
+}
+
+// SecuredCluster follows docs/deploy.md, and returns when the nodes n1, n2 and n3 are healthy. On the fourth machine,
+// workstation, the directory certs holds the authority, and raftboard commands run with an operator's token.
+func SecuredCluster(t T) *Network {
+	t.Helper()
+	const page = "docs/deploy.md"
+	n := New(t, "workstation", "n1", "n2", "n3")
+	workstation := n.On("workstation")
+	workstation.Follow(page, "1. Issue certificates")
+	for _, name := range []string{"n1", "n2", "n3"} {
+		n.On(name).Follow(page, "2. Start the nodes")
+	}
+	workstation.Follow(page, "3. Create the first token")
+	workstation.Eventually("raftboard status --check")
+	return n
+}
