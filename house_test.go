@@ -97,7 +97,7 @@ func mayImport() map[string][]string {
 		"fsm/transcript":  {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/files":       {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":             {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/transcript", "fsm/files"},
-		"node":            {"fsm"},
+		"node":            {"fsm", "internal/platform"},
 		"transport/pb":    {"fsm/pb"},
 		"transport/certs": {}, // the client needs it too
 		"transport":       {"fsm", "node", "transport/pb"},

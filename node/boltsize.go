@@ -8,9 +8,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"raftboard/internal/platform"
 )
 
 // openBoltFile opens a bolt file. Bbolt maps the file and trusts what it finds there: behind the
@@ -37,7 +38,7 @@ func openBoltFile(d *Dir, file string) (_ *raftboltdb.BoltStore, err error) {
 		if p := recover(); p != nil {
 			err = damaged(fmt.Errorf("bbolt cannot read it: %v: %w", p, errDamaged))
 			if opened != nil { // its map stays and would keep the lock: whoever tries again is to hear the same
-				err = errors.Join(err, syscall.Flock(int(opened.Fd()), syscall.LOCK_UN), opened.Close())
+				err = errors.Join(err, platform.Unlock(opened), opened.Close())
 			}
 		}
 	}()
@@ -82,7 +83,7 @@ func checkBolt(path string, hadState bool) error {
 		return err
 	}
 	defer f.Close()
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); err != nil {
+	if err := platform.LockShared(f); err != nil {
 		return nil // somebody writes to it, which bbolt says better
 	}
 	info, err := f.Stat()

@@ -12,9 +12,9 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
+	"raftboard/internal/platform"
 	"raftboard/jepsen/planted"
 )
 
@@ -102,9 +102,9 @@ func lockDir(path string) (*os.File, error) {
 	if err != nil {
 		return nil, storeError(path, err)
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := platform.Lock(f); err != nil {
 		f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, platform.ErrLocked) {
 			return nil, &DirError{Dir: path, What: "it is in use by another raftboard process", Cause: err,
 				Hint: "stop that process, or give this one its own --data-dir"}
 		}

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -14,6 +13,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"raftboard/internal/platform"
 	"raftboard/jepsen/planted"
 )
 
@@ -90,7 +90,7 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	if err := errors.Join(syncDir(base), syncDir(d.path), d.markState()); err != nil {
 		return Stores{}, errors.Join(err, closeBoth())
 	}
-	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Close: closeBoth, Free: func() (uint64, error) { return diskFree(base) }, Where: d.path}, nil
+	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Close: closeBoth, Free: func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
 }
 
 // dropUnfinished removes snapshots that a process was writing when it ended. The library passes them over
@@ -106,14 +106,6 @@ func dropUnfinished(dir string) error {
 		}
 	}
 	return err
-}
-
-func diskFree(dir string) (uint64, error) {
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(dir, &fs); err != nil {
-		return 0, err
-	}
-	return fs.Bavail * uint64(fs.Bsize), nil
 }
 
 func openError(dir, file string, err error) error {

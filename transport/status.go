@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/platform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -236,9 +236,6 @@ func dirBytes(dir string) (bytes uint64) {
 }
 
 func diskFree(dir string) uint64 {
-	var fs syscall.Statfs_t
-	if err := syscall.Statfs(dir, &fs); err != nil {
-		return 0
-	}
-	return fs.Bavail * uint64(fs.Bsize)
+	free, _ := platform.DiskFree(dir) // 0 stands for unknown
+	return free
 }

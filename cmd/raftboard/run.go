@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/platform"
 )
 
 // lastWords bounds the calls made after the child ended, also when we are interrupted.
@@ -101,12 +101,12 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, argv 
 	if !a.stdinTerminal { // a process group in the background may not read a terminal
 		cmd.Stdin = os.Stdin
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	var group *platform.Group
 	env, cleanUp, err := a.childEnv(lease)
 	if err == nil {
 		defer cleanUp()
 		cmd.Env = env
-		err = cmd.Start()
+		group, err = platform.StartGroup(cmd, platform.OwnGroup())
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.settle(f, lease, "the command did not start"))
@@ -115,7 +115,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, argv 
 	defer stop()
 	defer context.AfterFunc(ctx, stop)()
 	var exit *job.ExitError
-	switch err := job.Wait(running, cmd); {
+	switch err := job.Wait(running, group); {
 	case err == nil:
 		return a.settle(f, lease, "")
 	case errors.As(err, &exit):

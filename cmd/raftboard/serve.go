@@ -20,6 +20,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/hook"
 	"raftboard/internal/gateway"
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/node/tracefile"
 	"raftboard/transport"
@@ -228,6 +229,9 @@ func (a *app) logger(level, format string) (hclog.Logger, error) {
 
 // serve runs a node until a signal or until the node stops by itself. Once it is up, up is told.
 func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transport.Server)) error {
+	if err := platform.CheckNodeSupport(); err != nil {
+		return err
+	}
 	largePages()
 	signals := watchSignals(cfg.Logger) // before the start: a second signal ends that, too
 	defer signals.stop()

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 
@@ -28,7 +29,7 @@ type signalWatch struct {
 
 func watchSignals(logger hclog.Logger) *signalWatch {
 	w := &signalWatch{ch: make(chan os.Signal, 4), done: make(chan struct{})}
-	signal.Notify(w.ch, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGUSR1)
+	signal.Notify(w.ch, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, platform.SIGUSR1)
 	go w.run(logger) // ends with stop
 	return w
 }
@@ -54,7 +55,7 @@ func (w *signalWatch) run(logger hclog.Logger) {
 				if s := w.server.Load(); s != nil {
 					s.Reload()
 				}
-			case syscall.SIGUSR1:
+			case platform.SIGUSR1:
 				w.dump(logger)
 			default:
 				if first.IsZero() {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/platform"
 )
 
 // errEnough ends a stream that has shown what was asked for.
@@ -195,7 +195,7 @@ func eventDetail(e *boardpb.Event) string {
 
 // execEvent runs the command of --exec; its failure ends the watch.
 func execEvent(ctx context.Context, line string, o render.Object) error {
-	cmd := exec.CommandContext(ctx, "sh", "-c", line)
+	cmd := platform.Shell(ctx, line)
 	cmd.Stdin = bytes.NewReader(append(render.AppendJSON(nil, o, true), '\n'))
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/internal/platform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -59,6 +60,9 @@ type Node struct {
 // Cluster is returned with an error too, to be closed.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c := &Cluster{o: o}
+	if err := platform.CheckNodeSupport(); err != nil {
+		return c, err
+	}
 	var refused error
 	ports, err := FreePorts(4 * o.Nodes)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
+
+	"raftboard/internal/platform"
 )
 
 // Process is one child. It is to end when its standard input closes, so that it never outlives the
@@ -34,7 +35,7 @@ func Spawn(binary, dir, name string, args ...string) (*Process, error) {
 	cmd.Args[0] = "raftboard" // under this name a test binary of the command line is one
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
 	cmd.Env = ownEnv()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = platform.OwnGroup()
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

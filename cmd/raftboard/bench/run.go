@@ -8,11 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"raftboard/deploy/localcluster"
 	"raftboard/fsm/state"
+	"raftboard/internal/platform"
 )
 
 // Options of Run.
@@ -205,10 +205,8 @@ func (o *Options) measure(ctx context.Context, workload string, l Load) (rows []
 // RealDisk finds a directory for data whose syncs are to count: one for temporary files may be kept
 // in memory.
 func RealDisk() (string, error) {
-	const tmpfs, ramfs = 0x01021994, 0x858458f6
 	for _, dir := range []string{os.TempDir(), "/var/tmp", "."} {
-		var fs syscall.Statfs_t
-		if err := syscall.Statfs(dir, &fs); err == nil && int64(fs.Type) != tmpfs && int64(fs.Type) != ramfs {
+		if platform.OnDisk(dir) {
 			return dir, nil
 		}
 	}

@@ -9,19 +9,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"raftboard/internal/platform"
 )
 
 // usage is CPU time spent so far.
 type usage struct{ nodes, self time.Duration }
 
 func (l Load) usage() usage {
-	u := usage{nodes: -1}
-	var own syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &own) == nil {
-		u.self = time.Duration(own.Utime.Nano() + own.Stime.Nano())
-	}
+	u := usage{nodes: -1, self: platform.CPUTime()}
 	if l.Nodes == nil {
 		return u
 	}

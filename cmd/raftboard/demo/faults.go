@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 
@@ -129,7 +129,7 @@ func (d *demo) faults(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := paused.Signal(syscall.SIGSTOP); err != nil {
+	if err := paused.Signal(platform.SIGSTOP); err != nil {
 		return err
 	}
 	d.o.Say(paused.Name, fmt.Sprintf("paused while it held %s, generation %d", late.Key, late.Generation))
@@ -174,7 +174,7 @@ func (d *demo) awaitExpiry(ctx context.Context, a Ack) error {
 
 // resume lets the paused worker go on and waits until its late write was refused.
 func (d *demo) resume(ctx context.Context, w *workerProc, late Ack) error {
-	if err := w.Signal(syscall.SIGCONT); err != nil {
+	if err := w.Signal(platform.SIGCONT); err != nil {
 		return err
 	}
 	d.o.Say(w.Name, "goes on, after its lease ended")

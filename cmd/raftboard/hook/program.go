@@ -13,6 +13,7 @@ import (
 	"sync"
 	"syscall"
 
+	"raftboard/internal/platform"
 	"raftboard/transport"
 )
 
@@ -121,6 +122,7 @@ func (p *Program) ask(ctx context.Context, hook string, e *transport.Exchange) (
 // process is one run of a program. It answers one question at a time.
 type process struct {
 	cmd    *exec.Cmd
+	group  *platform.Group
 	in     io.WriteCloser
 	out    io.ReadCloser
 	lines  *bufio.Reader
@@ -130,7 +132,6 @@ type process struct {
 func start(path string) (*process, error) {
 	p := &process{cmd: exec.Command(path)}
 	p.cmd.Stderr = os.Stderr
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // what it starts ends with it
 	var err error
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -139,7 +140,8 @@ func start(path string) (*process, error) {
 		return nil, err
 	}
 	p.lines = bufio.NewReaderSize(p.out, answerBytes)
-	return p, p.cmd.Start()
+	p.group, err = platform.StartGroup(p.cmd, platform.OwnGroup()) // what it starts ends with it
+	return p, err
 }
 
 func (p *process) ask(ctx context.Context, line []byte) (a answer, err error) {
@@ -181,8 +183,7 @@ func (p *process) saidMore() (more bool) {
 	pipe, err := p.out.(syscall.Conn).SyscallConn()
 	if err == nil {
 		err = pipe.Read(func(fd uintptr) bool {
-			n, _ := syscall.Read(int(fd), make([]byte, 1)) // at once: the pipe does not block
-			more = n > 0
+			more = platform.ReadNow(fd, make([]byte, 1)) > 0
 			return true
 		})
 	}
@@ -192,7 +193,7 @@ func (p *process) saidMore() (more bool) {
 // kill ends the process and whatever it started, and everything that waits for them.
 func (p *process) kill() {
 	p.killed.Do(func() {
-		syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // it may have ended
+		p.group.Kill()
 		p.in.Close()
 		p.out.Close()
 	})

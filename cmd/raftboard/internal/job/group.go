@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"raftboard/internal/platform"
 )
 
 // killAfter is how long a command may take to end after SIGTERM.
@@ -28,19 +30,18 @@ func (e *ExitError) Error() string {
 
 // Wait waits for a started command that leads a process group. If ctx ends first, Wait stops the
 // group with SIGTERM and then SIGKILL, and returns the cause of ctx however the command ended.
-func Wait(ctx context.Context, cmd *exec.Cmd) error {
+func Wait(ctx context.Context, group *platform.Group) error {
 	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	go func() { ended <- group.Cmd.Wait() }()
 	select {
 	case err := <-ended:
 		return exitError(err)
 	case <-ctx.Done():
 	}
-	signalGroup(cmd.Process.Pid, syscall.SIGTERM)
-	kill := func() { signalGroup(cmd.Process.Pid, syscall.SIGKILL) }
-	defer time.AfterFunc(killAfter, kill).Stop()
+	group.Terminate()
+	defer time.AfterFunc(killAfter, group.Kill).Stop()
 	<-ended
-	kill() // what the command left behind
+	group.Kill() // what the command left behind
 	return context.Cause(ctx)
 }
 
@@ -53,8 +54,4 @@ func exitError(err error) error {
 		return &ExitError{Status: 128 + int(status.Signal())}
 	}
 	return &ExitError{Status: exit.ExitCode()}
-}
-
-func signalGroup(group int, signal syscall.Signal) {
-	_ = syscall.Kill(-group, signal) // the group may be empty by now
 }

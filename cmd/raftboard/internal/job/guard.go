@@ -10,6 +10,8 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
+
+	"raftboard/internal/platform"
 )
 
 // GuardArg is the only argument of a guard process. A program that gets it must call RunGuard.
@@ -31,7 +33,7 @@ func StartGuard() (*Guard, error) {
 	}
 	cmd := exec.Command(self, GuardArg)
 	cmd.Args[0] = os.Args[0]
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // it must survive a kill of our process group
+	cmd.SysProcAttr = platform.OwnSession() // it must survive a kill of our process group
 	pipe, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -67,6 +69,6 @@ func RunGuard(input io.Reader) {
 		}
 	}
 	for group := range groups {
-		signalGroup(group, syscall.SIGKILL)
+		platform.KillOrphanedGroup(group)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"raftboard/internal/platform"
 )
 
 // ErrNotStarted marks a command that did not run at all, which is not the item's fault.
@@ -52,8 +54,6 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(l
 func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {
 	cmd := exec.Command(r.Argv[0], r.Argv[1:]...)
 	cmd.Env = env
-	// Without a controlling terminal, a password prompt fails instead of suspending the command for ever.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	outPipe, err := copyTo(stdout)
 	if err != nil {
 		return notStarted(err)
@@ -66,21 +66,23 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	defer errPipe.close()
 	cmd.Stdout, cmd.Stderr = outPipe.w, errPipe.w
 	stdin, err := cmd.StdinPipe()
-	if err == nil {
-		err = cmd.Start()
+	if err != nil {
+		return notStarted(err)
 	}
+	// Without a controlling terminal, a password prompt fails instead of suspending the command for ever.
+	group, err := platform.StartGroup(cmd, platform.OwnSession())
 	if err != nil {
 		return notStarted(err)
 	}
 	defer r.Guard.watch(cmd.Process.Pid)()
-	defer signalGroup(cmd.Process.Pid, syscall.SIGKILL)
+	defer group.Kill()
 	go func() { // A command need not read its input. Wait closes the pipe, which ends this write.
 		_, _ = stdin.Write(input)
 		_ = stdin.Close()
 	}()
-	err = Wait(ctx, cmd)
+	err = Wait(ctx, group)
 	deadline := time.Now().Add(flushTime)
-	outOpen, errOpen := outPipe.finish(deadline), errPipe.finish(deadline)
+	outOpen, errOpen := outPipe.finish(deadline, group), errPipe.finish(deadline, group)
 	if err == nil && (outOpen || errOpen) {
 		_, err = io.WriteString(stderr, "\nwarning: the command ended without waiting for its background processes; their later output is ignored\n")
 	}
@@ -118,9 +120,13 @@ func copyTo(to io.Writer) (*pipe, error) {
 const largestPipe = 1 << 20
 
 // finish waits for the end of the output, and tells whether a process kept it open past the deadline.
-func (p *pipe) finish(deadline time.Time) (keptOpen bool) {
+func (p *pipe) finish(deadline time.Time, writers *platform.Group) (keptOpen bool) {
 	_ = p.w.Close()
-	_ = p.r.SetReadDeadline(deadline)
+	if p.r.SetReadDeadline(deadline) != nil { // a pipe of Windows has no deadline, so its writers must end
+		kill := time.AfterFunc(time.Until(deadline), writers.Kill)
+		<-p.copied
+		return !kill.Stop()
+	}
 	if err := <-p.copied; !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
 	}
@@ -131,10 +137,9 @@ func (p *pipe) finish(deadline time.Time) (keptOpen bool) {
 	}
 	_ = raw.Control(func(fd uintptr) {
 		rest := make([]byte, largestPipe)
-		n, _ := syscall.Read(int(fd), rest)
+		n := platform.ReadNow(fd, rest)
 		_, _ = p.to.Write(rest[:max(n, 0)])
-		n, _ = syscall.Read(int(fd), rest)
-		keptOpen = n != 0
+		keptOpen = platform.ReadNow(fd, rest) != 0
 	})
 	return keptOpen
 }

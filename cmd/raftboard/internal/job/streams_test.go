@@ -74,7 +74,7 @@ func TestOutputThatIsStillInThePipeAtTheDeadlineIsKept(t *testing.T) {
 	if _, err := p.w.WriteString("the end"); err != nil {
 		t.Fatal(err)
 	}
-	if keptOpen := p.finish(past); keptOpen || got.String() != "the end" {
+	if keptOpen := p.finish(past, nil); keptOpen || got.String() != "the end" {
 		t.Errorf("read %q, kept open: %v", got.String(), keptOpen)
 	}
 }

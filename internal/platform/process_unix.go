@@ -1,0 +1,53 @@
+//go:build unix
+
+package platform
+
+import (
+	"context"
+	"os/exec"
+	"syscall"
+	"time"
+)
+
+// These are the signals that package syscall lacks on Windows.
+const (
+	SIGUSR1 = syscall.SIGUSR1
+	SIGSTOP = syscall.SIGSTOP
+	SIGCONT = syscall.SIGCONT
+)
+
+// OwnGroup makes a command lead a process group, which the terminal's Ctrl-C does not reach.
+func OwnGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+// OwnSession is OwnGroup without a controlling terminal.
+func OwnSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+
+// Group is a running command and everything that it starts.
+type Group struct{ Cmd *exec.Cmd }
+
+// StartGroup starts a command with OwnGroup or OwnSession.
+func StartGroup(cmd *exec.Cmd, attr *syscall.SysProcAttr) (*Group, error) {
+	cmd.SysProcAttr = attr
+	return &Group{Cmd: cmd}, cmd.Start()
+}
+
+// Terminate asks the processes to end.
+func (g *Group) Terminate() { _ = syscall.Kill(-g.Cmd.Process.Pid, syscall.SIGTERM) }
+
+// Kill ends the processes that are left.
+func (g *Group) Kill() { KillOrphanedGroup(g.Cmd.Process.Pid) }
+
+// KillOrphanedGroup ends a group that another process started, by the id of its leader.
+func KillOrphanedGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGKILL) }
+
+// Shell returns a command that runs a line in the system's shell.
+func Shell(ctx context.Context, line string) *exec.Cmd {
+	return exec.CommandContext(ctx, "sh", "-c", line)
+}
+
+// CPUTime returns what this process has spent, or 0 if the system does not say.
+func CPUTime() time.Duration {
+	var own syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &own)
+	return time.Duration(own.Utime.Nano() + own.Stime.Nano())
+}

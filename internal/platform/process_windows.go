@@ -1,0 +1,102 @@
+package platform
+
+import (
+	"context"
+	"os/exec"
+	"sync"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/windows"
+)
+
+// OwnGroup makes a command lead a process group, which the console's Ctrl-C does not reach.
+func OwnGroup() *syscall.SysProcAttr {
+	return &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
+}
+
+// OwnSession keeps the console, because Terminate needs it.
+func OwnSession() *syscall.SysProcAttr { return OwnGroup() }
+
+// Group is a running command and everything that it starts. They share a job object, which Windows
+// ends when its handle is closed, and so also when this process dies.
+type Group struct {
+	Cmd    *exec.Cmd
+	job    windows.Handle
+	killed sync.Once
+}
+
+// StartGroup starts a command with OwnGroup or OwnSession.
+func StartGroup(cmd *exec.Cmd, attr *syscall.SysProcAttr) (*Group, error) {
+	job, err := windows.CreateJobObject(nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	g := &Group{Cmd: cmd, job: job}
+	attr.CreationFlags |= windows.CREATE_SUSPENDED // it must start no child before it is in the job
+	cmd.SysProcAttr = attr
+	if err = cmd.Start(); err == nil {
+		if err = g.joinAndResume(); err == nil {
+			return g, nil
+		}
+		_, _ = cmd.Process.Kill(), cmd.Wait()
+	}
+	g.Kill()
+	return nil, err
+}
+
+func (g *Group) joinAndResume() error {
+	var limits windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION
+	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE
+	setLimits := windows.NewLazySystemDLL("kernel32.dll").NewProc("SetInformationJobObject") // Call keeps the pointer valid
+	if ok, _, err := setLimits.Call(uintptr(g.job), windows.JobObjectExtendedLimitInformation,
+		uintptr(unsafe.Pointer(&limits)), unsafe.Sizeof(limits)); ok == 0 {
+		return err
+	}
+	const access = windows.PROCESS_SET_QUOTA | windows.PROCESS_TERMINATE | windows.PROCESS_SUSPEND_RESUME
+	process, err := windows.OpenProcess(access, false, uint32(g.Cmd.Process.Pid))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = windows.CloseHandle(process) }()
+	if err := windows.AssignProcessToJobObject(g.job, process); err != nil {
+		return err
+	}
+	if status, _, _ := windows.NewLazySystemDLL("ntdll.dll").NewProc("NtResumeProcess").Call(uintptr(process)); status != 0 {
+		return windows.NTStatus(status)
+	}
+	return nil
+}
+
+// Terminate asks the processes to end with Ctrl-Break. Without a console it can only kill them.
+func (g *Group) Terminate() {
+	if windows.GenerateConsoleCtrlEvent(windows.CTRL_BREAK_EVENT, uint32(g.Cmd.Process.Pid)) != nil {
+		g.Kill()
+	}
+}
+
+// Kill ends the processes that are left.
+func (g *Group) Kill() {
+	g.killed.Do(func() { _, _ = windows.TerminateJobObject(g.job, 1), windows.CloseHandle(g.job) })
+}
+
+// KillOrphanedGroup has nothing to do, because a job ends with the process that made it.
+func KillOrphanedGroup(int) {}
+
+// Shell returns a command that runs a line in the system's shell.
+func Shell(ctx context.Context, line string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "cmd")
+	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `cmd /s /c "` + line + `"`} // cmd does not read Go's quoting
+	return cmd
+}
+
+// CPUTime returns what this process has spent, or 0 if the system does not say.
+func CPUTime() (spent time.Duration) {
+	var created, ended, kernel, user windows.Filetime
+	_ = windows.GetProcessTimes(windows.CurrentProcess(), &created, &ended, &kernel, &user)
+	for _, t := range []windows.Filetime{kernel, user} {
+		spent += time.Duration(int64(t.HighDateTime)<<32|int64(t.LowDateTime)) * 100
+	}
+	return spent
+}
