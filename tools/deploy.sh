@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Tests what deploy/ holds and what the manual says about it. The tests need root, for network namespaces.
+#
+#   tools/deploy.sh install          fetches the tools
+#   tools/deploy.sh test [FLAGS]     runs every test with the build tag deploy; FLAGS go to go test
+#
+# The tests run $RAFTBOARD_BIN, which must be statically linked. If that is not set, this script builds the program.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tools/common.sh
+
+# apt_get tries again with fresh package lists, which a new machine lacks.
+apt_get() { apt-get -qq "$@" || { apt-get -qq update && apt-get -qq "$@"; }; }
+
+# Only Debian packages promtool. Installing its prometheus would start a service, so this unpacks the programs instead.
+prometheus_tools() {
+  local version=2.42.0
+  local prefix=$cache/prometheus-$version
+  if [ ! -e "$prefix/.complete" ]; then
+    mkdir -p "$prefix"
+    (
+      cd "$prefix"
+      apt_get download "prometheus=$version*"
+      dpkg-deb --extract prometheus_*.deb .
+      rm prometheus_*.deb
+      touch .complete
+    )
+  fi
+  PATH=$prefix/usr/bin:$PATH
+}
+
+install_tools() {
+  conda_tools deploy kubernetes-helm=4.2.0 kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 docker-compose=5.5.1
+  prometheus_tools
+  hash ip curl perl 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl perl
+}
+
+case ${1:-} in
+install)
+  install_tools
+  ;;
+test)
+  install_tools
+  if [ -z "${RAFTBOARD_BIN:-}" ]; then
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    RAFTBOARD_BIN=$work/raftboard
+    CGO_ENABLED=0 go build -o "$RAFTBOARD_BIN" ./cmd/raftboard
+  fi
+  mapfile -t packages < <(git grep --untracked -lE '^//go:build (.* )?deploy\b' -- '*_test.go' | sed 's|^|./|; s|/[^/]*$||' | sort -u)
+  # The tests mostly wait, so more of them run at once than there are cores.
+  RAFTBOARD_BIN=$(realpath "$RAFTBOARD_BIN") go test -tags deploy -count 1 -parallel 4 -timeout 20m "${packages[@]}" "${@:2}"
+  ;;
+*)
+  echo "usage: tools/deploy.sh install | test [FLAGS OF go test]" >&2
+  exit 2
+  ;;
+esac
