@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# Builds the packages of this machine's platform, and runs the blocks of docs/install.md outside the checkout.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+trap 'echo "$0:$LINENO: this check failed: $BASH_COMMAND" >&2' ERR
+
+export REPOSITORY=file://$PWD
+manual=$PWD/docs/install.md
+block() { sed -n "/^## $1\$/,/^## /p" "$manual" | sed -n '/^```sh$/,/^```$/p' | grep -v '^```'; }
+is_static() { ! ldd "$1" >/dev/null 2>&1 && "$1" version; }
+
+VERSION=1.2.3-rc1 OUT=$scratch tools/package.sh "linux/$(go env GOARCH)"
+cd "$scratch"
+block 'From the source' >source.sh
+block 'From an archive' >archive.sh
+block 'On Debian and Ubuntu' >debian.sh
+
+echo '-- from a git URL'
+GOMODCACHE=$(go env GOMODCACHE) GOPATH=$scratch/go GOBIN= sh -e source.sh </dev/null
+is_static go/bin/raftboard
+
+echo '-- from the archive'
+HOME=$scratch sh -e archive.sh </dev/null
+is_static .local/bin/raftboard | grep -F 'raftboard 1.2.3-rc1 '
+for name in preact htm $(go version -m .local/bin/raftboard | awk '$1 == "dep" { print $2 "@" $3 }'); do
+  grep -q "^======== .*$name" raftboard_*/THIRD-PARTY-NOTICES.txt
+done
+
+if [ "$(id -u)" != 0 ]; then
+  echo '*** SKIPPED: installing the .deb needs root ***'
+  exit
+fi
+echo '-- from the .deb, on overlays that leave this machine as it is'
+unshare --mount bash -eux <<'SCRIPT'
+mkdir layers && mount -t tmpfs layers layers
+for dir in etc usr var; do
+  mkdir -p layers/$dir/{upper,work}
+  mount -t overlay overlay -o "lowerdir=/$dir,upperdir=$PWD/layers/$dir/upper,workdir=$PWD/layers/$dir/work" /$dir
+done
+mount -t tmpfs run /run # the package must not reach this machine's systemd
+test -L /lib            # otherwise the unit would land outside the overlays
+
+sh -e debian.sh
+test -x "$(sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' /lib/systemd/system/raftboard.service)"
+setpriv --reuid raftboard --regid raftboard --clear-groups test -r /etc/raftboard/raftboard.env
+
+echo RAFTBOARD_NODE_NAME=edited >>/etc/raftboard/raftboard.env
+sh -e debian.sh
+grep -q edited /etc/raftboard/raftboard.env
+
+mkdir -p /var/lib/raftboard && touch /var/lib/raftboard/data
+dpkg --purge raftboard
+test ! -e /usr/bin/raftboard -a ! -e /etc/raftboard/raftboard.env -a -e /var/lib/raftboard/data
+SCRIPT
