@@ -53,3 +53,6 @@ func (n *Node) Rounds() uint64 { return n.fence.count.Load() }
 
 // Log reads an entry of a node's log.
 func (n *Node) Log(index uint64, l *raft.Log) error { return n.stores.Log.GetLog(index, l) }
+
+// LetTransfersHang takes the bound off TimeoutNow, so that a test can keep raft's transfer flag set.
+func (n *Node) LetTransfersHang() { n.transport.offerWait = 0 }

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -203,11 +205,16 @@ func (n *Node) Demote(ctx context.Context, idOrName string) error {
 	if err := n.mayPropose(); err != nil {
 		return err
 	}
+	unlock, err := n.lockLevel(ctx) // see Remove
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	rec, s, err := n.member(idOrName)
 	if err != nil || s.Suffrage != raft.Voter {
 		return err
 	}
-	if err := n.mayLose(rec, s.ID, "demote"); err != nil {
+	if err := n.mayLose(ctx, rec, s.ID, "demote"); err != nil {
 		return err
 	}
 	if rec.Id == n.cfg.ID {
@@ -227,12 +234,17 @@ func (n *Node) Remove(ctx context.Context, idOrName string) error {
 	if err := n.mayPropose(); err != nil {
 		return err
 	}
+	unlock, err := n.lockLevel(ctx) // or two removals could each count on the voter that the other takes away
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	rec, s, err := n.member(idOrName)
 	if err != nil {
 		return err
 	}
 	if s.Suffrage == raft.Voter {
-		if err := n.mayLose(rec, s.ID, "remove"); err != nil {
+		if err := n.mayLose(ctx, rec, s.ID, "remove"); err != nil {
 			return err
 		}
 	}
@@ -260,44 +272,6 @@ func (n *Node) handOver(ctx context.Context) error {
 	return e
 }
 
-// StepDown hands the leadership over, to a given node (id or name) or to whoever is most up to
-// date. A transfer may simply fail: the answer is what happened (RAFT P5).
-func (n *Node) StepDown(ctx context.Context, to string) error {
-	if n.raft.State() != raft.Leader {
-		return n.notLeading()
-	}
-	transfer := func() raft.Future { return n.raft.LeadershipTransfer() }
-	if to != "" {
-		rec, s, err := n.member(to)
-		switch {
-		case err != nil:
-			return err
-		case rec.Id == n.cfg.ID:
-			return nil
-		case s.Suffrage != raft.Voter || !n.alive(s.ID):
-			return refuse(boardpb.Code_CODE_WRONG_STATE, "", "node %s cannot lead: it is not a voter that answers", rec.Name)
-		}
-		transfer = func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) }
-	}
-	ctx, cancel := context.WithTimeout(ctx, dutyTimeout)
-	defer cancel()
-	if err := n.await(ctx, transfer()); err != nil {
-		return &NotDone{Why: "the leadership was not handed over: " + err.Error(), Cause: err}
-	}
-	for { // the transfer has told the other; its election takes a moment
-		if id, _ := n.Leader(); n.raft.State() != raft.Leader && id != "" && id != n.cfg.ID {
-			return nil
-		}
-		select {
-		case <-time.After(readRetry):
-		case <-ctx.Done():
-			return &NotDone{Why: "the leadership was offered and not taken in time", Cause: ctx.Err()}
-		case <-n.stop:
-			return &NotDone{Why: "this node is stopping"}
-		}
-	}
-}
-
 // alive tells whether a peer answered lately. Only a leader knows.
 func (n *Node) alive(id raft.ServerID) bool {
 	if string(id) == n.cfg.ID {
@@ -314,28 +288,30 @@ func (n *Node) caughtUp(id raft.ServerID) bool {
 }
 
 // mayLose refuses what would leave fewer live voters than a majority.
-func (n *Node) mayLose(rec *boardpb.Node, id raft.ServerID, verb string) error {
-	voters, live, dead := 0, 0, ""
-	for _, s := range n.servers() {
-		if s.Suffrage != raft.Voter || s.ID == id {
-			continue
-		}
-		voters++
-		if n.alive(s.ID) {
-			live++
-		} else {
-			dead = string(s.ID)
-		}
-	}
-	switch {
-	case voters == 0:
+func (n *Node) mayLose(ctx context.Context, rec *boardpb.Node, id raft.ServerID, verb string) error {
+	peers, _ := n.otherVoters()
+	voters := len(peers) // all but one remain
+	if voters == 0 {
 		return refuse(boardpb.Code_CODE_WRONG_STATE, "add another voter first", "cannot %s %s: it is the only voter", verb, rec.Name)
-	case live < voters/2+1:
-		return refuse(boardpb.Code_CODE_WRONG_STATE,
-			fmt.Sprintf("bring node %s back, or remove it first: `raftboard node remove %s`", dead, dead),
-			"cannot %s %s: %d of the %d other voters answer, which is no majority", verb, rec.Name, live, voters)
 	}
-	return nil
+	peers = slices.DeleteFunc(peers, func(s raft.Server) bool { return s.ID == id })
+	spare := (voters - 1) / 2
+	silent := n.silentAmong(ctx, peers, len(peers)-spare)
+	if err := n.mayPropose(); err != nil || len(silent) <= spare {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
+		return &NotDone{Why: "the other voters did not answer in time", Cause: err}
+	}
+	dead := string(silent[0].ID)
+	return refuse(boardpb.Code_CODE_WRONG_STATE,
+		fmt.Sprintf("`raftboard status` shows which nodes answer; bring node %s back, or remove it first: `raftboard node remove %s`", n.nameOf(dead), dead),
+		"cannot %s %s: %d of the %d other voters answer, which is no majority", verb, rec.Name, voters-len(silent), voters)
+}
+
+// nameOf is the name of a member, or its id while it has no record.
+func (n *Node) nameOf(id string) string {
+	return cmp.Or(recordOf(n.fsm.View().Cluster(), id).GetName(), id)
 }
 
 // mayPromote tells whether one more voter leaves a live majority even if it fails at once.

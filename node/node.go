@@ -17,6 +17,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/jepsen/planted"
+	"raftboard/node/internal/raftlog"
 )
 
 // Timing are raft's timeouts: equal on all nodes of a cluster (RAFT P34).
@@ -68,6 +69,9 @@ type Config struct {
 	// PeerLevel asks another member for its MaxLevel before the level rises. If it is nil, the leader
 	// trusts the record of every member that answers its heartbeats.
 	PeerLevel func(ctx context.Context, nodeID string) (uint32, error)
+	// PeerReady asks another member whether it is ready, before it is offered the leadership. If it is
+	// nil, every member counts as ready, and a leader that is short of space hands over only once.
+	PeerReady func(ctx context.Context, nodeID string) bool
 	// Trace is told what this node applies and Served which claims that waited are over (see
 	// fsm.Options), on the goroutine that applies; Roles is told what it becomes, on a goroutine
 	// of its own. Nil is off and costs nothing. None may block.
@@ -169,6 +173,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.proposer = &proposer{n: n}
 	n.transport = guardTransport(tr, n.clock.source.Mono)
 	n.transport.log, n.transport.running = n.log, &n.futures
+	n.transport.raftLog, n.transport.offerWait = raftlog.New(n.log.Named("raft"), n.nameOf), cfg.Timing.Election
 	n.fence, n.asks = newRounds(n, n.fenceRound), newRounds(n, n.askLeader)
 	n.fsm = fsm.New(fsm.Options{Trace: cfg.Trace, Served: cfg.Served, Fatal: n.fail,
 		Unheard:  func() bool { return n.proposer.awaited.Load() == 0 },
@@ -210,7 +215,9 @@ func (n *Node) startRaft() (err error) {
 		}
 		err = errors.Join(*failed, err)
 	}()
-	n.raft, err = raft.NewRaft(raftConfig(n.cfg), n.restores, raftLog(n.stores.Log), n.stores.Stable, n.stores.Snapshots, n.transport)
+	config := raftConfig(n.cfg)
+	config.Logger = n.transport.raftLog
+	n.raft, err = raft.NewRaft(config, n.restores, raftLog(n.stores.Log), n.stores.Stable, n.stores.Snapshots, n.transport)
 	if err != nil {
 		return storeError(n.stores.Where, fmt.Errorf("start raft: %w", err))
 	}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 )
@@ -14,8 +13,9 @@ const defaultMinFree = 64 << 20
 // before that, a node takes no more writes and does not lead, so that what a majority can still
 // store is not decided by the fullest disk.
 type space struct {
-	low     atomic.Pointer[error]
-	offered bool // the leadership, since it is low
+	low atomic.Pointer[error]
+	// Since space became low: another node took the leadership; the log says that none did.
+	handedOver, warned bool
 }
 
 // checkSpace is called by housekeep, once a second.
@@ -42,25 +42,25 @@ func (n *Node) checkSpace() {
 	case was && free >= need+need/4: // more than what sets it off, or it would come and go
 		n.log.Info("there is space again: this node takes writes", "directory", n.stores.Where, "free", free)
 		n.space.low.Store(nil)
-		n.space.offered = false
+		n.space.handedOver, n.space.warned = false, false
 	}
 	n.leaveForSpace()
 }
 
 const spaceHint = "free space on that volume, or give it more; nothing acknowledged is lost"
 
-// leaveForSpace offers the leadership once. Where every node is short of space it would else go
-// round for ever.
+// leaveForSpace offers the leadership until a ready voter takes it. A voter that is short of space
+// is not ready, so the leadership does not go round when all of them are.
 func (n *Node) leaveForSpace() {
-	if n.space.low.Load() == nil || n.space.offered || !n.IsLeader() {
+	if n.space.low.Load() == nil || !n.IsLeader() || n.space.handedOver && n.cfg.PeerReady == nil {
 		return
 	}
-	n.space.offered = true
-	ctx, cancel := context.WithTimeout(n.ctx, dutyTimeout)
-	defer cancel()
-	if err := n.StepDown(ctx, ""); err != nil {
-		n.log.Warn("the leadership was not handed over for lack of space", "error", err)
+	voters, _ := n.otherVoters()
+	err := n.transferToOneOf(n.ctx, voters, true)
+	if err != nil && !n.space.warned {
+		n.log.Warn("this leader is short of space and keeps looking for a successor", "error", err)
 	}
+	n.space.handedOver, n.space.warned = err == nil, err != nil
 }
 
 // roomToWrite says why there is none, or nil.

@@ -13,7 +13,8 @@ import (
 )
 
 // transferStuck is how many election timeouts a leader may refuse everything because of a
-// transfer. One that works is over after one.
+// transfer, on top of rpcTimeout, for which a call to a hung peer can hold the transfer up.
+// One that works is over after one.
 const transferStuck = 3
 
 // transferWatch looks after a leader whose transfer of leadership does not end. Raft can leave
@@ -41,8 +42,8 @@ func (w *transferWatch) heard(err error) {
 	w.n.futures.Go(w.watch)
 }
 
-// watch asks until something else than a transfer answers, and at most transferStuck election
-// timeouts and one question more.
+// watch asks until something else than a transfer answers, and stops the node if that takes
+// too long.
 func (w *transferWatch) watch() {
 	defer func() {
 		w.mu.Lock()
@@ -62,10 +63,10 @@ func (w *transferWatch) watch() {
 		if !errors.Is(n.entryNow(every), raft.ErrLeadershipTransferInProgress) {
 			return
 		}
-		if mono()-began > transferStuck*n.cfg.Timing.Election {
+		if limit := rpcTimeout + transferStuck*n.cfg.Timing.Election; mono()-began > limit {
 			n.fail(&DirError{Dir: n.stores.Where,
-				What: fmt.Sprintf("a transfer of this node's leadership has not ended within %d election timeouts, and until it does "+
-					"every write is refused (hashicorp/raft#696)", transferStuck),
+				What: fmt.Sprintf("a transfer of this node's leadership has not ended within %v, and until it does "+
+					"every write is refused (hashicorp/raft#696)", limit),
 				Hint: "start the node again: what hangs is in memory only, and nothing acknowledged is lost"})
 			return
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/jepsen/planted"
+	"raftboard/node/internal/raftlog"
 )
 
 // Transport is what a node needs of its Raft transport. Raft asks for the last two by type
@@ -42,7 +43,7 @@ func NewTransport(stream raft.StreamLayer, logger hclog.Logger) *raft.NetworkTra
 		logger = hclog.NewNullLogger()
 	}
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: stream, Logger: logger, MaxPool: rpcPool, MaxRPCsInFlight: rpcsInFlight,
+		Stream: stream, Logger: raftlog.New(logger, nil), MaxPool: rpcPool, MaxRPCsInFlight: rpcsInFlight,
 		Timeout: rpcTimeout, MsgpackUseNewTimeFormat: newTimeFormat,
 	})
 }
@@ -60,6 +61,9 @@ type guardedTransport struct {
 	order    *sendOrder
 	running  *inflight     // goroutines that send
 	behind   chan struct{} // one token: a peer can be told now of a commit that was announced before
+
+	raftLog   *raftlog.Logger // is told who answers
+	offerWait time.Duration   // bounds TimeoutNow, unless it is zero
 
 	mu        sync.Mutex
 	announced uint64 // the newest commit
@@ -88,7 +92,7 @@ type contact struct {
 func guardTransport(tr Transport, mono func() time.Duration) *guardedTransport {
 	return &guardedTransport{Transport: tr, mono: mono, log: hclog.NewNullLogger(), closed: make(chan struct{}), received: make(chan raft.RPC),
 		behind: make(chan struct{}, 1), order: newSendOrder(), running: &inflight{}, probes: map[raft.ServerID]*probing{},
-		peers: map[raft.ServerID]contact{}, waiting: map[raft.ServerID]chan struct{}{}}
+		peers: map[raft.ServerID]contact{}, waiting: map[raft.ServerID]chan struct{}{}, raftLog: raftlog.New(hclog.NewNullLogger(), nil)}
 }
 
 // SetHeartbeatHandler ignores the handler: heartbeats then go through raft's main goroutine
@@ -130,10 +134,14 @@ func (g *guardedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddre
 	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	g.sent.Add(1)
 	log, began := g.log.With("to", id, "index", req.LastLogIndex, "bytes", req.Size), g.mono()
-	log.Info("sending a snapshot")
+	attempt, failure := hclog.Info, hclog.Warn
+	if g.raftLog.Silent(string(id)) {
+		attempt, failure = hclog.Debug, hclog.Debug
+	}
+	log.Log(attempt, "sending a snapshot")
 	err := g.Transport.InstallSnapshot(id, to, req, resp, data)
 	if err != nil {
-		log.Warn("the snapshot was not sent", "after", g.mono()-began, "error", err)
+		log.Log(failure, "the snapshot was not sent", "after", g.mono()-began, "error", err)
 		return err
 	}
 	log.Info("the snapshot was sent", "after", g.mono()-began, "taken", resp.Success)
@@ -154,6 +162,7 @@ func (g *guardedTransport) answered(id raft.ServerID, number uint64, req *raft.A
 	}
 	g.note(id, number, req, resp)
 	g.order.answered(number)
+	g.raftLog.Answered(string(id))
 }
 
 func (g *guardedTransport) note(id raft.ServerID, number uint64, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {

@@ -207,6 +207,7 @@ func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
 		}
 		c.WaitSame()
 		began := time.Now()
+		old.Node.LetTransfersHang()
 		hold.Store(true)
 		if err := old.Node.Library().LeadershipTransferToServer("id-1", "id-1").Error(); err == nil {
 			t.Fatal("the transfer worked")
@@ -217,8 +218,8 @@ func TestP5ATransferThatHangsEndsTheProcessAndARestartHeals(t *testing.T) {
 			t.Fatalf("a write during the transfer ends with %v, expected not done", err)
 		}
 		c.Eventually("the leader stops itself", func() bool { return old.Died() != nil })
-		if took, least := time.Since(began), 3*node.DefaultTiming().Election; took < least || took > 2*least {
-			t.Errorf("it took %v, expected a little over three election timeouts", took)
+		if took, least := time.Since(began), 10*time.Second+3*node.DefaultTiming().Election; took < least || took > least+2*time.Second {
+			t.Errorf("it took %v, expected a little over the timeout of a call and three election timeouts", took)
 		}
 		saysAndHelps(t, old, "hashicorp/raft#696", "start the node again")
 		mustPropose(t, c.WaitLeader(old.Index).Node, create("meanwhile"))

@@ -129,6 +129,7 @@ func (c *Cluster) TryRestart(i int) error {
 	m.mu.Unlock()
 	cfg := node.Config{ID: m.ID, Name: m.Name, ClusterID: c.intent.ClusterID, ClusterName: c.intent.ClusterName, Version: "test",
 		RaftAddr: m.Name + ":7401", GRPCAddr: m.Name + ":7400", Founders: c.intent.Nodes(), Peers: peers{c, m.ID},
+		PeerReady: peers{c, m.ID}.ready,
 		Die: func(err error) {
 			m.mu.Lock()
 			m.died = err
@@ -367,4 +368,9 @@ func (p peers) Digest(ctx context.Context, id string, index uint64) ([16]byte, b
 // Orphan knows of no process that ended: here machines vanish, without a word.
 func (p peers) Orphan(context.Context, string, string) (node.Orphan, error) {
 	return node.Orphan{}, nil
+}
+
+func (p peers) ready(ctx context.Context, id string) bool {
+	n, back, err := p.ask(ctx, id)
+	return err == nil && n.Ready() == nil && back() == nil
 }

@@ -1,0 +1,142 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/planted"
+)
+
+// Raft refuses every write during a transfer, and left to itself it picks the voter with the longest
+// log, dead or alive. So the leader first finds a successor that answers, while writes go on.
+
+// StepDown hands the leadership over, to a given node (id or name) or to a voter that answers and
+// is up to date. If that voter does not take it, the next one is asked. A transfer may still
+// fail: the answer is what happened.
+func (n *Node) StepDown(ctx context.Context, to string) error {
+	if n.raft.State() != raft.Leader {
+		return n.notLeading()
+	}
+	voters, _ := n.otherVoters()
+	if to == "" {
+		if len(voters) == 0 {
+			return &NotDone{Why: "the leadership was not handed over: this node is the only voter", Hint: "add another voter first"}
+		}
+		return n.transferToOneOf(ctx, voters, false)
+	}
+	rec, s, err := n.member(to)
+	if err != nil || rec.Id == n.cfg.ID {
+		return err
+	}
+	if s.Suffrage == raft.Voter {
+		if err := n.transferToOneOf(ctx, []raft.Server{s}, false); err == nil || n.alive(s.ID) || !n.IsLeader() {
+			return err
+		}
+	}
+	return refuse(boardpb.Code_CODE_WRONG_STATE, "`raftboard status` shows the voters that answer",
+		"node %s cannot lead: it is not a voter that answers", rec.Name)
+}
+
+// transferToOneOf offers the leadership to each suitable voter at most once, until another node leads.
+func (n *Node) transferToOneOf(ctx context.Context, voters []raft.Server, mustBeReady bool) error {
+	ctx, cancel := context.WithTimeout(ctx, dutyTimeout)
+	defer cancel()
+	err := errors.New("no other voter is up to date and ready to lead")
+	for ctx.Err() == nil {
+		next, found := n.successor(ctx, voters, mustBeReady)
+		if n.raft.State() != raft.Leader {
+			err = n.awaitOtherLeader(ctx) // an earlier offer may have been taken late
+			break
+		}
+		if !found {
+			break
+		}
+		if err = n.offer(ctx, next); err == nil {
+			break
+		}
+		voters = slices.DeleteFunc(voters, func(s raft.Server) bool { return s.ID == next.ID })
+	}
+	if err != nil {
+		return &NotDone{Why: "the leadership was not handed over: " + err.Error(), Hint: "`raftboard status` shows the state of each voter", Cause: err}
+	}
+	return nil
+}
+
+// successor finds the first voter that proves to hold the leader's whole log and calls itself ready.
+// Unless mustBeReady is set, one that is not ready will do when there is no better one.
+func (n *Node) successor(ctx context.Context, voters []raft.Server, mustBeReady bool) (next raft.Server, found bool) {
+	if planted.Bug("M44") && len(voters) > 0 { // the bug: dead or alive
+		return voters[0], true
+	}
+	ctx, cancel := context.WithTimeout(ctx, rollCallWait)
+	defer cancel()
+	type answer struct {
+		voter           raft.Server
+		upToDate, ready bool
+	}
+	answers, call, last := make(chan answer, len(voters)), n.beginRollCall(), n.raft.LastIndex()
+	for _, s := range voters {
+		n.futures.Go(func() {
+			upToDate := call.await(ctx, func() bool { return call.answered(s.ID, last) })
+			answers <- answer{s, upToDate, upToDate && (n.cfg.PeerReady == nil || n.cfg.PeerReady(ctx, string(s.ID)))}
+		})
+	}
+	for range voters {
+		switch a := <-answers; {
+		case a.ready:
+			return a.voter, true
+		case a.upToDate && !found && !mustBeReady:
+			next, found = a.voter, true
+		}
+	}
+	return next, found
+}
+
+// offer makes one transfer and waits for the election that it causes.
+func (n *Node) offer(ctx context.Context, to raft.Server) (err error) {
+	n.poll(ctx, func() bool { // raft reports a failed transfer before it accepts the next one
+		err = n.await(ctx, n.raft.LeadershipTransferToServer(to.ID, to.Address))
+		n.transfer.heard(err)
+		return !errors.Is(err, raft.ErrLeadershipTransferInProgress)
+	})
+	if err != nil && n.raft.State() == raft.Leader {
+		return err
+	}
+	return n.awaitOtherLeader(ctx)
+}
+
+// awaitOtherLeader waits for the end of an election, after this node has stopped leading.
+func (n *Node) awaitOtherLeader(ctx context.Context) error {
+	var leader string
+	n.poll(ctx, func() bool {
+		leader, _ = n.Leader()
+		return leader != ""
+	})
+	if leader == "" || leader == n.cfg.ID {
+		return errors.New("no other node won the election")
+	}
+	return nil
+}
+
+// TimeoutNow tells a peer to stand for election, and gives up when raft has given up the transfer.
+// Raft refuses writes until this call returns, which takes rpcTimeout if the peer hangs.
+func (g *guardedTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	if g.offerWait == 0 || planted.Bug("M44") {
+		return g.Transport.TimeoutNow(id, to, req, resp)
+	}
+	var answer raft.TimeoutNowResponse // the call may outlive resp
+	done := make(chan error, 1)
+	go func() { done <- g.Transport.TimeoutNow(id, to, req, &answer) }()
+	select {
+	case err := <-done:
+		*resp = answer
+		return err
+	case <-time.After(g.offerWait):
+		return errors.New("the node did not answer within an election timeout")
+	}
+}
