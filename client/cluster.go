@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -135,7 +136,11 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 	ctx, cancel := c.withCallLimits(ctx)
 	defer cancel()
 	var last *Error
+	var search majoritySearch
 	for n := 0; ; n++ {
+		if search.exhausted(c.routes) {
+			return none, search.advice
+		}
 		ep, healthy := c.routes.pick(atLeader)
 		if n > 0 && !healthy {
 			if err := c.rest(ctx, backoff(n-1, 50*time.Millisecond, time.Second)); err != nil {
@@ -145,6 +150,7 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 		until, _ := ctx.Deadline()
 		ep, silent := c.routes.firstReachable(ctx, ep, tryTime(until, n))
 		if silent != nil {
+			search.note(ep, nil)
 			if c.mayTry(ctx) != nil {
 				break
 			}
@@ -159,6 +165,7 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 		if !tryElsewhere(last.Result, repeat) {
 			return none, last
 		}
+		search.note(ep, last)
 		leader, kind := leaderIn(last.cause), failedSoon
 		if leader != nil {
 			kind = failedBusy
@@ -175,7 +182,7 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 	if repeat || last == nil {
 		return none, c.routes.unheard(boardpb.Proposed_PROPOSED_NO, contextError(ctx), "no node gave an answer")
 	}
-	return none, last
+	return none, cmp.Or(search.advice, last)
 }
 
 // askOne makes one try. Until the connection stands nothing can have been done.

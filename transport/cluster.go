@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,10 +23,7 @@ import (
 
 const (
 	clusterTimeout = 10 * time.Second // of an operator's call that names no deadline
-	// lookForMajority is how long no leader is waited for before it is asked why there is none;
-	// an election takes less.
-	lookForMajority = 5 * time.Second
-	snapshotChunk   = 256 << 10
+	snapshotChunk  = 256 << 10
 )
 
 // clusterFace is the gRPC face for operators.
@@ -68,46 +66,46 @@ func (f clusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
 	f.service.logger.Info("an operator acts on the cluster", "act", act, "by", actor.Principal, "acting_for", actor.ActingFor)
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	for began, looked := time.Now(), false; ; {
+	for {
 		err := f.once(ctx, actor, here, there)
-		if r := resultFromError(err); r.GetCode() != boardpb.Code_CODE_UNAVAILABLE || r.Proposed != boardpb.Proposed_PROPOSED_NO {
+		r := resultFromError(err)
+		if r.GetCode() != boardpb.Code_CODE_UNAVAILABLE || r.Proposed != boardpb.Proposed_PROPOSED_NO || r.Field == fieldMajority {
 			return err
 		}
-		if !looked && time.Since(began) >= lookForMajority {
-			looked = true
-			if lost := f.service.majorityLost(ctx); lost != nil {
-				return statusOf(lost, nil)
-			}
-		}
-		if !pause(ctx, waitForLeader) {
+		// Only the node that was asked first can follow the leadership, so it does the retrying.
+		if passedOn(ctx) || !pause(ctx, waitForLeader) {
 			return err
 		}
 	}
 }
 
+// passedOn reports whether another node has forwarded this call.
+func passedOn(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, hopHeader)) > 0
+}
+
+// fieldMajority marks the refusal of majorityLost, so that the client stops retrying at this node.
+const fieldMajority = "majority"
+
 // majorityLost answers, when so few voters answer that there can be no leader, which ones have
 // to come back and how; nil when enough do. It takes statusTimeout at most.
-func (s *service) majorityLost(ctx context.Context) *boardpb.Result {
-	answer := s.status(ctx, nil, false)
+func (s *service) majorityLost(ctx context.Context, voters []string) *boardpb.Result {
 	var missing []string
-	reachable := 0
-	for _, n := range answer.Nodes {
-		switch {
-		case n.Suffrage != "voter":
-		case n.Role == "unreachable":
+	for _, n := range s.askStates(ctx, voters) {
+		if n.Role == "unreachable" {
 			missing = append(missing, fmt.Sprintf("%s (%s)", n.Name, n.GrpcAddr))
-		default:
-			reachable++
 		}
 	}
-	need := int(answer.Voters)/2 + 1
-	if answer.Voters == 0 || reachable >= need {
+	reachable, need := len(voters)-len(missing), len(voters)/2+1
+	if len(voters) == 0 || reachable >= need || ctx.Err() != nil || s.leader() != nil {
 		return nil
 	}
-	return notDone(
-		fmt.Sprintf("%d of the %d voters answer, and a change of the members needs %d: nothing was changed", reachable, answer.Voters, need),
-		fmt.Sprintf("run `raftboard serve` again for %d of these, each on its own data directory: %s; then repeat this",
-			need-reachable, strings.Join(missing, ", ")))
+	lost := notDone(
+		fmt.Sprintf("%d of the %d voters answer, and a change of the members needs %d: nothing was changed", reachable, len(voters), need),
+		fmt.Sprintf("run `raftboard serve` again for %d of these, each on its own data directory: %s; then repeat this. "+
+			"If they are gone for good, see `raftboard recover --help`", need-reachable, strings.Join(missing, ", ")))
+	lost.Field = fieldMajority
+	return lost
 }
 
 func (f clusterFace) once(ctx context.Context, actor *boardpb.Actor,
@@ -124,12 +122,15 @@ func (f clusterFace) once(ctx context.Context, actor *boardpb.Actor,
 		return nil
 	}
 	leader, _ := n.Leader()
-	md, _ := metadata.FromIncomingContext(ctx)
 	switch {
-	case leader == "" || leader == s.self.Id:
-		return statusOf(notDone("no leader is known", "repeat it"), nil)
-	case len(md.Get(hopHeader)) > 0:
+	case passedOn(ctx):
 		return statusOf(notDone("this node does not lead any more", "ask the leader"), s.leader())
+	case leader == "" || leader == s.self.Id:
+		return statusOf(cmp.Or(s.majorityLost(ctx, n.Status().Voters), notDone("no leader is known", "repeat it")), nil)
+	}
+	// An act that was sent to a dead or hung leader has an unknown outcome, and cannot be retried.
+	if _, err := s.forward.links.state(ctx, leader); err != nil {
+		return statusOf(notDone("the leader does not answer: "+status.Convert(err).Message(), "repeat it"), s.leader())
 	}
 	conn, err := s.forward.links.conn(leader)
 	if err != nil {

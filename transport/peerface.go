@@ -44,7 +44,10 @@ func (f *peerFace) member(ctx context.Context) (*node.Node, error) {
 	err := checkPeer(ctx, f.enlist.clusterID(), func(id string) bool {
 		return id != f.service.self.Id && f.service.nodeByID(id) != nil // a node never asks itself
 	})
-	return n, err
+	if err != nil {
+		return nil, err
+	}
+	return n, f.service.checkAddressee(ctx)
 }
 
 // Fence answers the index that a follower's read has to reach (RAFT, the read fence).

@@ -96,7 +96,7 @@ func (p *peerLinks) conn(id string) (*grpc.ClientConn, error) {
 	if link != nil && link.addr == n.GrpcAddr {
 		return link.conn, nil
 	}
-	conn, err := p.wire.peer(n.GrpcAddr)
+	conn, err := p.wire.peer(n.GrpcAddr, grpc.WithPerRPCCredentials(addressee(id)))
 	if err != nil {
 		return nil, err
 	}
@@ -158,6 +158,9 @@ func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
 
 // Digest asks a node for its digest after an entry.
 func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum [16]byte, known bool, err error) {
+	if _, err := a.links.state(ctx, nodeID); err != nil { // an older binary would answer in another node's place
+		return sum, false, err
+	}
 	peer, err := a.links.to(nodeID)
 	if err != nil {
 		return sum, false, err

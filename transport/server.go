@@ -223,13 +223,17 @@ func (s *Server) serve() {
 // belong makes this node a member, if it is none yet, and keeps its relations with the
 // others until the server stops.
 func (s *Server) belong() error {
-	if s.service.node.Load() == nil {
+	fresh := s.service.node.Load() == nil
+	if fresh {
 		if err := s.enlist.run(s.ctx); err != nil {
 			return err
 		}
 		if err := s.openNode(); err != nil {
 			return err
 		}
+	}
+	if err := s.noteLateFounder(fresh); err != nil {
+		return err
 	}
 	n := s.service.node.Load()
 	s.running.Go(func() { s.enlist.followRecord(s.ctx, n) })
@@ -283,7 +287,7 @@ func (s *Server) openNode() error {
 		Version: s.cfg.Version, GRPCAddr: self.GrpcAddr, RaftAddr: self.RaftAddr,
 		Logger: s.cfg.Logger.Named("node"), Timing: s.cfg.Timing, Founders: intent.Nodes(),
 		SnapshotThreshold: s.cfg.SnapshotThreshold, TrailingLogs: s.cfg.TrailingLogs, SnapshotInterval: s.cfg.SnapshotInterval,
-		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.peerLevel,
+		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.peerLevel, PeerReady: s.links.ready,
 		Peers: askPeers{s.links, s.service.orphan}, Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.held.served, Roles: s.cfg.Roles, Die: s.fail,
 		Applied: s.service.metrics.Applied, Stored: s.service.metrics.Stored, Progress: s.service.reading,
 	}, tr, stores)

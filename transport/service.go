@@ -58,6 +58,8 @@ type service struct {
 	leaving  chan struct{} // closed when this node is no longer ready: it will stop
 	draining chan struct{} // closed when nothing new is let in
 	finished chan struct{} // closed when the time for finishing is over
+
+	expectedVoters atomic.Int64 // see noteLateFounder
 }
 
 // waitForLeader is the longest pause between two tries to find who leads.

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -92,7 +91,7 @@ func (s *service) status(ctx context.Context, actor *boardpb.Actor, local bool) 
 	} else {
 		answer.Nodes = s.askStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
 		// These are faults of the cluster. They must not fail the check of a single node.
-		answer.Warnings = slices.Concat(answer.Warnings, levelWarnings(view.Cluster()), capWarnings(answer.Boards))
+		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards))
 	}
 	for _, state := range answer.Nodes { // suffrage as this node knows it
 		if slices.Contains(own.Nonvoters, state.Id) {
@@ -135,8 +134,6 @@ func (s *service) askStates(ctx context.Context, ids []string) []*wirepb.NodeSta
 	if !slices.Contains(ids, s.self.Id) {
 		ids = append(ids, s.self.Id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
 	states := make([]*wirepb.NodeState, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
@@ -155,15 +152,9 @@ func (s *service) askState(ctx context.Context, id string) *wirepb.NodeState {
 	known := s.nodeByID(id)
 	unreachable := &wirepb.NodeState{Id: id, Name: known.GetName(), RaftAddr: known.GetRaftAddr(), GrpcAddr: known.GetGrpcAddr(),
 		Version: known.GetVersion(), Role: "unreachable", LastContactMs: -1, OldestLogMs: -1, LastRestoreMs: -1}
-	peer, err := s.forward.links.to(id)
+	state, err := s.forward.links.state(ctx, id)
 	if err == nil {
-		var answer *wirepb.NodeStatusResponse
-		if answer, err = peer.NodeStatus(s.forward.links.sign(ctx), &wirepb.NodeStatusRequest{}); err == nil {
-			if answer.State.GetId() == id {
-				return answer.State
-			}
-			err = fmt.Errorf("another node answers at its address: %s", answer.State.GetName())
-		}
+		return state
 	}
 	unreachable.Note = clip(status.Convert(err).Message(), 256)
 	return unreachable
@@ -192,6 +183,9 @@ func (s *service) ownState() *wirepb.NodeState {
 	}
 	own, view := n.Status(), n.View()
 	state.Role, state.Suffrage = own.Role, own.Suffrage
+	if state.Note == "" {
+		state.Note = s.surplusNote(own)
+	}
 	state.Term, state.Applied, state.Commit = own.Term, own.Applied, own.Commit
 	state.LastLog, state.FirstLog, state.SnapshotIndex = own.LastLog, own.FirstLog, own.SnapshotIndex
 	if own.LastContact >= 0 {

@@ -39,6 +39,11 @@ type streamLayer struct {
 	logger   hclog.Logger
 	lost     func(id string)
 	rejects  rate.Sometimes
+	// rejected is the reason that was logged last; rejects.Do guards it.
+	rejected struct {
+		why string
+		at  time.Time
+	}
 
 	greeting chan struct{} // a token for each handshake under way
 	accepted chan net.Conn
@@ -126,6 +131,10 @@ func (l *streamLayer) welcome(raw *trackedConn) {
 
 func (l *streamLayer) reject(conn net.Conn, err error) {
 	l.rejects.Do(func() {
+		if err.Error() == l.rejected.why && time.Since(l.rejected.at) < time.Minute {
+			return
+		}
+		l.rejected.why, l.rejected.at = err.Error(), time.Now()
 		l.logger.Warn("rejected a connection to the Raft port", "from", conn.RemoteAddr(), "error", err)
 	})
 }

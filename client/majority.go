@@ -1,0 +1,35 @@
+package client
+
+import "slices"
+
+// majoritySearch ends the retries of an operator's call when the cluster has lost its majority.
+// One node's word is not enough for that, because it may be the one that is cut off.
+type majoritySearch struct {
+	advice  *Error      // of a node that reaches no majority
+	useless []*endpoint // they gave that advice, or could not be reached
+}
+
+// note records a failed try. err is nil if the endpoint was silent.
+func (m *majoritySearch) note(ep *endpoint, err *Error) {
+	switch {
+	case err != nil && err.Result.GetField() == "majority":
+		m.advice = err
+	case ep.connected(): // this node still hopes for a leader
+		m.advice = nil
+		m.useless = slices.DeleteFunc(m.useless, func(other *endpoint) bool { return other == ep })
+		return
+	}
+	m.useless = append(m.useless, ep)
+}
+
+// exhausted reports whether there is advice, and no endpoint is left that could do better.
+func (m *majoritySearch) exhausted(r *router) bool {
+	if m.advice == nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !slices.ContainsFunc(r.all, func(ep *endpoint) bool {
+		return !slices.Contains(m.useless, ep)
+	})
+}

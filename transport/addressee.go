@@ -1,0 +1,61 @@
+package transport
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// addresseeHeader names the node that a call is for. A new node may listen at a dead one's
+	// address, and must not answer in its place.
+	addresseeHeader = "raftboard-to"
+	wrongAddressee  = "another node answers at its address: %s"
+)
+
+// addressee adds a node's id to every call on a connection, as a credentials.PerRPCCredentials.
+type addressee string
+
+func (a addressee) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{addresseeHeader: string(a)}, nil
+}
+
+func (addressee) RequireTransportSecurity() bool { return false }
+
+// checkAddressee refuses a call that is meant for another node. Older binaries name none.
+func (s *service) checkAddressee(ctx context.Context) error {
+	if to := metadata.ValueFromIncomingContext(ctx, addresseeHeader); len(to) > 0 && to[0] != s.self.Id {
+		return status.Errorf(codes.FailedPrecondition, wrongAddressee, s.self.Name)
+	}
+	return nil
+}
+
+// state asks a node for its row of the status. It checks who answers, because older binaries
+// ignore addresseeHeader.
+func (p *peerLinks) state(ctx context.Context, id string) (*wirepb.NodeState, error) {
+	peer, err := p.to(id)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	answer, err := peer.NodeStatus(p.sign(ctx), &wirepb.NodeStatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	if answer.State.GetId() != id {
+		return nil, fmt.Errorf(wrongAddressee, answer.State.GetName())
+	}
+	return answer.State, nil
+}
+
+// ready reports whether a node answers and calls itself ready.
+func (p *peerLinks) ready(ctx context.Context, id string) bool {
+	state, err := p.state(ctx, id)
+	return err == nil && state.Ready
+}

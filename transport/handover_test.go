@@ -1,0 +1,130 @@
+package transport_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/clustertest"
+	wirepb "raftboard/transport/pb"
+)
+
+// outages are the two ways in which a member stops answering.
+func outages() map[string]func(*clustertest.Cluster, int) {
+	return map[string]func(*clustertest.Cluster, int){
+		"dead": func(c *clustertest.Cluster, i int) { c.Kill(i) },
+		"hung": (*clustertest.Cluster).Isolate,
+	}
+}
+
+func TestEveryHandoverWorksBesideADeadOrHungVoter(t *testing.T) {
+	for _, act := range []string{"step-down", "stop", "remove", "demote"} {
+		for outage, fail := range outages() {
+			t.Run(act+"/"+outage, func(t *testing.T) {
+				bubble(t, func(t *testing.T) {
+					c := clustertest.Start(t, clustertest.Options{Nodes: 5})
+					old := c.Leader()
+					var away int // the voter that raft would pick: the first of its configuration
+					for _, id := range c.Running(old).Node().Status().Voters {
+						for i := range c.Members {
+							if c.Running(i).NodeID() == id {
+								away = i
+							}
+						}
+						if away != old {
+							break
+						}
+					}
+					asked, name := c.Follower(away), c.Members[old].Name
+					op, ctx := operator(t, c, asked)
+					fail(c, away)
+					began, done := time.Now(), make(chan error, 1)
+					go func() {
+						var err error
+						switch act {
+						case "step-down":
+							_, err = op.StepDown(ctx, &wirepb.StepDownRequest{})
+						case "stop":
+							err = c.Servers.Stop(old)
+						case "remove":
+							_, err = op.Remove(ctx, &wirepb.RemoveRequest{Id: name})
+						case "demote":
+							_, err = op.Demote(ctx, &wirepb.DemoteRequest{Id: name})
+						}
+						done <- err
+					}()
+					next := c.Leader(old)
+					if took := time.Since(began); took >= 500*time.Millisecond {
+						t.Errorf("another node led only after %v", took)
+					}
+					if err := <-done; err != nil {
+						t.Fatal(err)
+					}
+					as(t, c, "w1", asked).ok(set("results/w1/a", "1"))
+					if got := voters(t, c, next); (got == 4) != (act == "remove" || act == "demote") {
+						t.Errorf("%d voters are left", got)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAFollowerRemovesALeaderThatHasJustFailed(t *testing.T) {
+	for outage, fail := range outages() {
+		bubble(t, func(t *testing.T) {
+			c := clustertest.Start(t, clustertest.Options{})
+			old := c.Leader()
+			op, ctx := operator(t, c, c.Follower())
+			fail(c, old)
+			if _, err := op.Remove(ctx, &wirepb.RemoveRequest{Id: c.Members[old].Name}); err != nil {
+				t.Errorf("%s: %v", outage, err)
+			}
+		})
+	}
+}
+
+func TestWithoutAMajorityAnOperatorIsAdvisedAtOnce(t *testing.T) {
+	for _, leads := range []bool{true, false} {
+		t.Run(fmt.Sprint("the survivor led: ", leads), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				g := guardedCluster(t)
+				g.token(&boardpb.Credential{Principal: "w1", Roles: []boardpb.Role{boardpb.Role_ROLE_WORKER}}, time.Hour)
+				survivor := g.Follower()
+				if leads {
+					survivor = g.Leader()
+				}
+				dead := g.Members[(survivor+1)%3]
+				g.Kill(dead.Index, (survivor+2)%3)
+				op, began := g.operator.Cluster(), time.Now()
+				_, remove := op.Remove(t.Context(), dead.Name)
+				_, demote := op.Demote(t.Context(), dead.Name)
+				_, stepDown := op.StepDown(t.Context(), "")
+				for _, err := range []error{remove, demote, stepDown} {
+					e, ok := errors.AsType[*client.Error](err)
+					if !ok || e.Result.Proposed != boardpb.Proposed_PROPOSED_NO || !strings.Contains(e.Result.Hint, "`raftboard recover") {
+						t.Errorf("got %v", err)
+					}
+				}
+				if took := time.Since(began); took > 5*time.Second {
+					t.Errorf("three answers took %v", took)
+				}
+			})
+		})
+	}
+}
+
+func TestAnOperatorGetsPastANodeThatIsCutOffFromTheMajority(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		g := guardedCluster(t)
+		g.Isolate(0) // the client's first endpoint
+		time.Sleep(5 * time.Second)
+		if _, err := g.operator.Cluster().Remove(t.Context(), "n1"); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,118 @@
+package transport_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+	wirepb "raftboard/transport/pb"
+)
+
+// loggedCluster has three nodes that share one log. news returns what they logged since its last call.
+func loggedCluster(t *testing.T, configure func(*transport.Config)) (c *clustertest.Cluster, news func() string) {
+	var log journal
+	c = clustertest.Start(t, clustertest.Options{Configure: func(_ int, cfg *transport.Config) {
+		cfg.Logger = hclog.New(&hclog.LoggerOptions{Name: cfg.Name, Output: &log})
+		configure(cfg)
+	}})
+	read := len(log.all())
+	return c, func() string {
+		text := log.all()[read:]
+		read += len(text)
+		return text
+	}
+}
+
+func wantInLog(t *testing.T, log, text string, times int) {
+	t.Helper()
+	if got := strings.Count(log, text); got != times {
+		t.Errorf("the log has %q %d times, want %d:\n%s", text, got, times, log)
+	}
+}
+
+func TestAnOutageIsLoggedWhenItBeginsOnceAMinuteAndWhenItEnds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c, news := loggedCluster(t, func(*transport.Config) {})
+		after := func(d time.Duration) string {
+			time.Sleep(d)
+			log := news()
+			wantInLog(t, log, "[ERROR]", 0)
+			return log
+		}
+		first := c.Follower()
+		second, name := c.Follower(first), c.Members[first].Name
+		c.Kill(first)
+		wantInLog(t, after(30*time.Second), "does not answer: node="+name, 1)
+		wantInLog(t, after(time.Minute), "\n", 1)
+		c.Restart(first)
+		wantInLog(t, after(2*time.Second), "answers again: node="+name, 1)
+		c.Kill(first, second)
+		wantInLog(t, after(30*time.Second), "does not answer", 2)
+		wantInLog(t, after(time.Minute), "\n", 3) // one for each member, and one for the elections
+	})
+}
+
+func TestACleanStopLogsNoError(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c, news := loggedCluster(t, func(*transport.Config) {})
+		leader := c.Leader()
+		for i := range 3 {
+			if err := c.Servers.Stop((leader + i) % 3); err != nil {
+				t.Fatal(err)
+			}
+		}
+		log := news()
+		wantInLog(t, log, "[ERROR]", 0)
+		wantInLog(t, log, "failed to decode", 0)
+	})
+}
+
+func TestANodeAtADeadOnesAddressDoesNotAnswerInItsPlace(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c, news := loggedCluster(t, func(*transport.Config) {})
+		leader, replaced := c.Leader(), c.Follower()
+		dead := c.Running(replaced).NodeID()
+		c.Kill(replaced)
+		c.Wipe(replaced)
+		c.Members[replaced].Name = "n4"
+		c.Restart(replaced)
+		c.WaitReady()
+		time.Sleep(10 * time.Second)
+		for call, err := range c.Running(leader).CallPeer(t.Context(), dead) {
+			if err == nil || !strings.Contains(err.Error(), "another node answers at its address: n4") {
+				t.Errorf("%s for the dead node: %v", call, err)
+			}
+		}
+		if err := c.Running(leader).CallPeer(t.Context(), c.Running(replaced).NodeID())["digest"]; err != nil {
+			t.Errorf("digest for the new node: %v", err)
+		}
+		news()
+		time.Sleep(time.Minute)
+		wantInLog(t, news(), "rejected a connection", 1)
+	})
+}
+
+func TestStatusWarnsOfASurplusVoterAndOfTwoVoters(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c, news := loggedCluster(t, func(cfg *transport.Config) { cfg.BootstrapExpect = 3 })
+		late := c.Add("n4").Index
+		c.Eventually("n4 has a vote", func() bool { return voters(t, c, late) == 4 })
+		wantInLog(t, news(), "the cluster already exists", 1)
+		op, ctx := operator(t, c, late)
+		for i, want := range []string{"node n4 joined with --bootstrap-expect 3, but is one of 4 voters", "", "only 2 voters", ""} {
+			if i > 0 {
+				if _, err := op.Demote(ctx, &wirepb.DemoteRequest{Id: c.Members[i-1].Name}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(time.Second)
+			if got := strings.Join(clusterStatus(t, c, 0).Warnings, "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+				t.Errorf("with %d voters the warnings are %q, want %q", 4-i, got, want)
+			}
+		}
+	})
+}

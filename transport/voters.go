@@ -1,0 +1,52 @@
+package transport
+
+import (
+	"fmt"
+	"strings"
+
+	"raftboard/node"
+	wirepb "raftboard/transport/pb"
+)
+
+// noteLateFounder remembers that this node was told to found a cluster, but has joined one that
+// others founded. That is right for a replacement, and a mistake if it adds a voter.
+func (s *Server) noteLateFounder(justJoined bool) error {
+	_, founded, err := s.dir.Intent()
+	if err != nil || founded || s.cfg.BootstrapExpect == 0 {
+		return err
+	}
+	s.service.expectedVoters.Store(int64(s.cfg.BootstrapExpect))
+	if justJoined {
+		s.cfg.Logger.Warn("this node was started with --bootstrap-expect, but the cluster already exists: it has joined as a new member",
+			"hint", surplusHint(s.service.self.Name))
+	}
+	return nil
+}
+
+// surplusNote says that this node makes the cluster larger than its own --bootstrap-expect, or is empty.
+func (s *service) surplusNote(own node.Status) string {
+	expected := int(s.expectedVoters.Load())
+	if expected == 0 || own.Suffrage != "voter" || len(own.Voters) <= expected {
+		return ""
+	}
+	return fmt.Sprintf("%s%d, but is one of %d voters", surplusPrefix, expected, len(own.Voters))
+}
+
+const surplusPrefix = "joined with --bootstrap-expect "
+
+func surplusHint(name string) string {
+	return "if that is a mistake, run `raftboard node remove " + name + "`; otherwise start it without --bootstrap-expect"
+}
+
+// voterWarnings reports a number of voters that the operator is unlikely to want.
+func voterWarnings(voters int, nodes []*wirepb.NodeState) (warnings []string) {
+	if voters == 2 {
+		warnings = append(warnings, "the cluster has only 2 voters and stops if either fails: start a third node with --join, or promote a non-voter")
+	}
+	for _, n := range nodes {
+		if strings.HasPrefix(n.Note, surplusPrefix) {
+			warnings = append(warnings, fmt.Sprintf("node %s %s: %s", n.Name, n.Note, surplusHint(n.Name)))
+		}
+	}
+	return warnings
+}
