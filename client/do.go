@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -78,6 +79,9 @@ func harmless(cmd *boardpb.Command) bool {
 func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	if c.node != nil {
 		return c.callInProcess(ctx, req)
+	}
+	if err := cmp.Or(checkEncoding(req.apply), checkEncoding(req.read)); err != nil {
+		return answer{}, err
 	}
 	start := time.Now()
 	until, own := ctx.Deadline()

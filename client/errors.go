@@ -213,6 +213,9 @@ const domain = "raftboard"
 // fromStatus reads the error of a unary call or a stream: the ErrorInfo names the
 // code; without one (a proxy, a transport failure) the gRPC status has to do.
 func fromStatus(err error) *Error {
+	if own, ok := errors.AsType[*Error](err); ok { // the request never left this client
+		return own
+	}
 	st, _ := status.FromError(err)
 	res := &boardpb.Result{Message: st.Message(), Code: plainCode(st.Code())}
 	for _, d := range st.Details() {

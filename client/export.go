@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -97,6 +98,9 @@ func (b *Board) export(ctx context.Context, ep *endpoint, x *exportWriter) error
 	b.mu.Lock()
 	req := &wirepb.ExportRequest{Board: b.name, Incarnation: b.incarnation}
 	b.mu.Unlock()
+	if err := checkEncoding(req); err != nil {
+		return err
+	}
 	stream, err := ep.board.Export(ctx, req)
 	for err == nil {
 		var resp *wirepb.ExportResponse
@@ -144,7 +148,7 @@ func (x *exportWriter) header(h *wirepb.ExportHeader) {
 func (x *exportWriter) record(r *boardpb.SnapshotRecord) {
 	line, err := exportLine(r)
 	if err != nil {
-		x.failed = errors.Join(x.failed, err)
+		x.failed = cmp.Or(x.failed, err)
 		return
 	}
 	x.head.Records++
@@ -183,7 +187,7 @@ func (x *exportWriter) line(v any) {
 		x.sum.Write(raw)
 		_, err = x.w.Write(raw)
 	}
-	x.failed = errors.Join(x.failed, err)
+	x.failed = cmp.Or(x.failed, err)
 }
 
 // withSum closes an object, of which all but the brace is there, with the checksum of what is there.
@@ -207,7 +211,7 @@ func (x *exportWriter) end(sent uint64) error {
 	}
 	x.head.SHA256 = hex.EncodeToString(x.sum.Sum(nil))
 	x.line(map[string]any{"end": exportEnd{Records: sent, SHA256: x.head.SHA256}})
-	x.failed = errors.Join(x.failed, x.w.Flush())
+	x.failed = cmp.Or(x.failed, x.w.Flush())
 	return nil
 }
 

@@ -103,6 +103,9 @@ type Watch struct {
 func (b *Board) Watch(ctx context.Context, opts WatchOptions) (*Watch, error) {
 	w := &Watch{b: b, opts: opts, given: ctx.Done(), out: make(chan told, watchBuffer), opened: make(chan struct{}), next: opts.FromRev,
 		whole: !opts.Snapshot}
+	if err := checkEncoding(w.request()); err != nil {
+		return nil, err
+	}
 	w.ctx, w.cancel = context.WithCancel(b.c.outgoing(ctx))
 	stop := context.AfterFunc(b.c.ctx, w.cancel)
 	if !b.c.start(func() { defer stop(); w.run() }) {

@@ -9,6 +9,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -28,7 +29,7 @@ func (a *app) archiveCommand() *cobra.Command {
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
-			if !dryRun && (len(args) == 0 || args[0] == "-") {
+			if !dryRun && (len(args) == 0 || userfile.IsStdout(args[0])) {
 				return exitcode.Usagef("raftboard transcript archive FILE", "name a new file: the messages must be on disk before they are freed")
 			}
 			if c.Flags().Changed("through") && q.Through == 0 {
@@ -58,7 +59,7 @@ func (a *app) archiveCommand() *cobra.Command {
 
 func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, path string) error {
 	const keep = ", and keep that one: it may hold the only copy of its messages"
-	if err := absent(path, keep); err != nil {
+	if err := userfile.Absent(path, keep); err != nil {
 		return err
 	}
 	first, _, err := b.PlanArchive(ctx, q, client.ReadOptions{})
@@ -71,10 +72,10 @@ func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQ
 			Text: "no digested messages are left to archive; raftboard transcript digest shows what to summarize next"})
 	}
 	var steps []*boardpb.ArchiveMessages
-	err = newFile(path, keep, func(w io.Writer) (err error) {
+	err = userfile.Create(path, keep, userfile.Content{Write: func(w io.Writer) (err error) {
 		steps, count, err = saveMessages(ctx, b, q, w)
 		return err
-	}, nil)
+	}})
 	if err != nil {
 		return err
 	}

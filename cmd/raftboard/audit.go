@@ -2,16 +2,19 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -25,14 +28,25 @@ func (a *app) auditCommands() []*cobra.Command {
 func (a *app) phaseAuditCommand() *cobra.Command {
 	var after uint64
 	var to string
+	// The value of --to is optional, so the - of "--to -" arrives as an argument.
+	toStdout := func(args []string) bool { return to == jsonform.AuditFile && slices.Contains(args, userfile.Standard) }
 	c := leaf(verb{use: "audit [PHASE]", short: "What was done to phases, or tried to: one record for every command, refused ones too",
 		long: "Reads by others have a record for each second and node, with their count. Refusals of one principal above ten a second are\n" +
 			"summed up. The newest are kept, as many as the board's setting max_audit says. With --to they are written as JSON\n" +
 			"lines, to " + jsonform.AuditFile + " if no name is given; a name follows =.",
 		examples: [2]string{`raftboard phase audit research`, `raftboard phase audit --to=audit.jsonl`},
-		args:     cobra.MaximumNArgs(1),
+		args: func(cmd *cobra.Command, args []string) error {
+			if toStdout(args) {
+				args = args[1:]
+			}
+			return cobra.MaximumNArgs(1)(cmd, args)
+		},
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
+			if toStdout(args) {
+				at := slices.Index(args, userfile.Standard)
+				to, args = userfile.Standard, slices.Delete(args, at, at+1)
+			}
 			phase := strings.Join(args, "")
 			b, err := a.board(ctx)
 			if err != nil {
@@ -57,7 +71,7 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 			return a.out.Print(view)
 		}})
 	c.Flags().Uint64Var(&after, "after", 0, "only records behind this number")
-	c.Flags().StringVar(&to, "to", "", "write them to this file")
+	c.Flags().StringVar(&to, "to", "", "write them to this file; - is standard output")
 	c.Flags().Lookup("to").NoOptDefVal = jsonform.AuditFile
 	return c
 }
@@ -85,11 +99,9 @@ func (a *app) eachAudit(ctx context.Context, b *client.Board, phase string, afte
 }
 
 func (a *app) saveAudit(ctx context.Context, b *client.Board, phase string, after uint64, to string) error {
-	if err := absent(to, ": --to=FILE"); err != nil {
-		return err
-	}
+	a.claimStdout(to)
 	n := 0
-	err := newFile(to, "", func(w io.Writer) error {
+	err := a.save(to, ": --to=FILE", userfile.Content{Write: func(w io.Writer) error {
 		_, err := a.eachAudit(ctx, b, phase, after, func(r *boardpb.AuditRecord) error {
 			n++
 			_, err := w.Write(append(render.AppendJSON(nil, jsonform.AuditRecord(r), true), '\n'))
@@ -99,11 +111,11 @@ func (a *app) saveAudit(ctx context.Context, b *client.Board, phase string, afte
 			return exitcode.Usagef("a file is named with =: --to="+phase, "there is no record of a phase %q, so nothing was written", phase)
 		}
 		return err
-	}, nil)
+	}})
 	if err != nil {
 		return err
 	}
-	return a.out.Print(render.View{Object: render.Obj("file", to, "records", n), Names: []string{to}, Text: fmt.Sprintf("saved %s  %d records", to, n)})
+	return a.printSaved(to, render.Obj("file", to, "records", n), fmt.Sprintf("saved %s  %d records", to, n))
 }
 
 func auditVersions(r *boardpb.AuditRecord) string {
@@ -131,6 +143,7 @@ func auditReason(r *boardpb.AuditRecord) string {
 func (a *app) phaseExportCommand() *cobra.Command {
 	var to string
 	var atRev uint64
+	var definitions bool
 	c := leaf(verb{use: "export", short: "The phases of a board with the data you may read, and their conflicts, as one document",
 		long:     "The audit is a file of its own: raftboard phase audit --to.",
 		examples: [2]string{`raftboard phase export`, `raftboard phase export --to blackboard.json --as supervisor`},
@@ -141,27 +154,37 @@ func (a *app) phaseExportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			document, rev, err := jsonform.PhaseDocument(ctx, b, a.readingAt(atRev), a.warnForgottenConflicts)
+			a.claimStdout(to)
+			var document jsonform.Object
+			var rev uint64
+			if definitions {
+				document, rev, err = a.phaseDefinitions(ctx, b, atRev)
+			} else {
+				document, rev, err = jsonform.PhaseDocument(ctx, b, a.readingAt(atRev), a.warnForgottenConflicts)
+			}
 			if err != nil {
 				return refused(err)
 			}
 			write := func(w io.Writer) error {
+				raw := render.AppendJSON(nil, document, true)
+				if definitions && a.out.Form == render.FormYAML {
+					return userfile.WriteYAML(w, raw)
+				}
 				var text bytes.Buffer
-				if err := json.Indent(&text, render.AppendJSON(nil, document, true), "", "  "); err != nil {
+				if err := json.Indent(&text, raw, "", "  "); err != nil {
 					return err
 				}
 				_, err := w.Write(append(text.Bytes(), '\n'))
 				return err
 			}
-			if to == "" {
-				return write(render.Document(a.stdout, a.stdoutTerminal))
-			}
-			if err := newFile(to, "", write, nil); err != nil {
+			to = cmp.Or(to, userfile.Standard)
+			if err := a.save(to, "", userfile.Content{Write: write}); err != nil || userfile.IsStdout(to) {
 				return err
 			}
 			return a.out.Print(render.View{Object: render.Obj("file", to, "rev", rev), Names: []string{to}, Text: fmt.Sprintf("saved %s  rev %d", to, rev)})
 		}})
 	c.Flags().StringVar(&to, "to", "", "write it to this file instead of standard output")
+	c.Flags().BoolVar(&definitions, "definitions", false, "only what phase define @FILE reads; as YAML with -o yaml")
 	a.atRevFlag(c, &atRev)
 	return c
 }

@@ -1,17 +1,16 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -31,11 +30,10 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if to == "-" {
-				_, err := b.Export(ctx, a.out.Out)
-				return exportError(err)
+			if userfile.IsStdout(to) { // without the check, which holds the whole board in memory
+				return a.save(to, "", userfile.Content{Write: exportOf(ctx, b, nil).Write})
 			}
-			return a.saveExport(ctx, b, to, "saved")
+			return a.saveExport(ctx, b, to)
 		}})
 	c.Flags().StringVar(&to, "to", "-", "file to write; - is standard output")
 	c.ValidArgsFunction = a.completeBoards
@@ -45,31 +43,60 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 // replayHint is for a name that is taken.
 func replayHint(path string) string { return "; raftboard board replay " + path + " shows what it is" }
 
-// saveExport writes a board to a new file, folded once before it counts.
-func (a *app) saveExport(ctx context.Context, b *client.Board, path, did string) error {
-	if err := absent(path, replayHint(path)); err != nil {
-		return err
-	}
-	var head client.Exported
-	err := newFile(path, replayHint(path), func(w io.Writer) error {
+// exportOf is a board as the content of a file. Its check replays the export and fills in head.
+func exportOf(ctx context.Context, b *client.Board, head *client.Exported) userfile.Content {
+	return userfile.Content{Write: func(w io.Writer) error {
 		_, err := b.Export(ctx, w)
 		return exportError(err)
-	}, func(name string) (err error) {
-		head, err = replayFile(name)
+	}, Check: func(r io.Reader) (err error) {
+		_, *head, err = replayExport("the copy", r)
 		return err
-	})
-	if err != nil {
+	}}
+}
+
+// saveExport writes a board to a new file, folded once before it counts.
+func (a *app) saveExport(ctx context.Context, b *client.Board, path string) error {
+	var head client.Exported
+	if err := a.save(path, replayHint(path), exportOf(ctx, b, &head)); err != nil {
 		return err
 	}
-	return a.printExport(path, head, did)
+	return a.printSaved(path, exportObject(path, head), exportLine(path, head, "saved"))
+}
+
+// closeBoard cannot be undone, so it saves the open board first. The final state then replaces that copy.
+// Standard output can be written only once, which must be after the last write to the board.
+func (a *app) closeBoard(ctx context.Context, c *conn, name, path string) error {
+	var head client.Exported
+	export, toFile := exportOf(ctx, c.Board(name), &head), !userfile.IsStdout(path)
+	if toFile {
+		if err := userfile.Create(path, replayHint(path), export); err != nil {
+			return err
+		}
+	}
+	_, err := settled(c.CloseBoard(ctx, name))
+	switch {
+	case err != nil:
+	case toFile:
+		err = userfile.Replace(path, export)
+	default:
+		err = a.save(path, "", export)
+	}
+	if err == nil {
+		return a.printSaved(path, exportObject(path, head), exportLine(path, head, "closed the board and saved"))
+	}
+	if toFile {
+		a.warn("warning: %s is a copy from just before the close, and may lack the last writes", path)
+	}
+	a.warn("nothing was deleted; to finish: raftboard board close %s --to NEW_FILE --yes", name)
+	return err
 }
 
 func (a *app) boardCloseCommand() *cobra.Command {
 	var to string
 	var yes confirmFlags
 	c := leaf(verb{use: "close NAME", short: "End a board, and write all it holds as JSON lines (operator)",
-		long: "From then on writes are refused as stopping and reads go on. The snapshot is that of raftboard board snapshot; if it\n" +
-			"can't be written, take it with that: the board stays as it is. Closing it again changes nothing.",
+		long: "From then on writes are refused as stopping and reads go on. The file is that of raftboard board snapshot. If it\n" +
+			"cannot be written, the board stays open. With --to - the board is closed first. Closing it again changes nothing.",
 		examples: [2]string{`raftboard board close apollo --yes`, `raftboard board close apollo --to /backup/apollo.jsonl --yes`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -80,20 +107,15 @@ func (a *app) boardCloseCommand() *cobra.Command {
 			if ok, err := a.confirm(yes, "close board "+name+": it will take no writes"); !ok {
 				return err
 			}
-			if err := absent(to, replayHint(to)); err != nil {
-				return err
-			}
+			a.claimStdout(to)
 			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
 			}
-			if _, err := settled(c.CloseBoard(ctx, name)); err != nil {
-				return err
-			}
-			return a.saveExport(ctx, c.Board(name), to, "closed the board and saved")
+			return a.closeBoard(ctx, c, name, to)
 		}})
-	c.Flags().StringVar(&to, "to", "", "file for the snapshot; NAME.jsonl if not given")
+	c.Flags().StringVar(&to, "to", "", "file for the snapshot, or - for standard output; NAME.jsonl if not given")
 	yes.declare(c.Flags())
 	c.ValidArgsFunction = a.completeBoards
 	return c
@@ -154,34 +176,32 @@ func (a *app) boardReplayCommand() *cobra.Command {
 		examples: [2]string{`raftboard board replay apollo.jsonl`, `raftboard board replay apollo.jsonl -o json`},
 		args:     cobra.ExactArgs(1),
 		run: func(_ context.Context, args []string) error {
-			head, err := replayFile(args[0])
+			_, head, err := a.replayed(args[0])
 			if err != nil {
 				return err
 			}
-			return a.printExport(args[0], head, "replayed")
+			return a.out.Print(render.View{Object: exportObject(args[0], head), Names: args, Text: exportLine(args[0], head, "replayed")})
 		}})
-}
-
-// replayFile folds an export again, and says what is in it.
-func replayFile(path string) (client.Exported, error) {
-	_, head, err := replayed(path)
-	return head, err
 }
 
 // replayed is the board that an export holds. The digest of what it comes to is the one its
 // first line names, or it is refused.
-func replayed(path string) (*state.Board, client.Exported, error) {
-	f, err := os.Open(path)
+func (a *app) replayed(path string) (*state.Board, client.Exported, error) {
+	f, err := a.in.Open(path)
 	if err != nil {
-		return nil, client.Exported{}, exitcode.Usagef("", "%v", err)
+		return nil, client.Exported{}, err
 	}
 	defer f.Close()
+	return replayExport(userfile.Label(path), userfile.Decoded(f))
+}
+
+func replayExport(label string, r io.Reader) (*state.Board, client.Exported, error) {
 	bad := func(format string, args ...any) error {
-		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: path + ": " + fmt.Sprintf(format, args...),
+		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: label + ": " + fmt.Sprintf(format, args...),
 			Hint: "raftboard board snapshot NAME --to FILE makes a new one; a file of all boards is for raftboard snapshot restore"}
 	}
 	fold := state.NewReplay()
-	head, err := client.ReadExport(bufio.NewReader(f), fold.Take)
+	head, err := client.ReadExport(r, fold.Take)
 	if err != nil {
 		return nil, head, bad("%v", err)
 	}
@@ -198,9 +218,11 @@ func replayed(path string) (*state.Board, client.Exported, error) {
 	return b, head, nil
 }
 
-func (a *app) printExport(path string, h client.Exported, did string) error {
-	o := render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
+func exportObject(path string, h client.Exported) render.Object {
+	return render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
 		"digest", h.Digest, "sha256", h.SHA256, "time", render.Time(h.WallMs))
-	return a.out.Print(render.View{Object: o, Names: []string{path},
-		Text: fmt.Sprintf("%s %s  board %s  rev %d  %d records  digest %s", did, path, h.Board, h.Rev, h.Records, h.Digest)})
+}
+
+func exportLine(path string, h client.Exported, did string) string {
+	return fmt.Sprintf("%s %s  board %s  rev %d  %d records  digest %s", did, path, h.Board, h.Rev, h.Records, h.Digest)
 }

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -57,16 +54,9 @@ func (f *schemaFile) applyFileRate() error {
 
 // readSchema reads the file of --schema. A member it does not know is an error with its line.
 func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
-	raw, err := a.readInput(source)
-	if err != nil {
-		return nil, err
-	}
 	var f schemaFile
-	dec := yaml.NewDecoder(bytes.NewReader(raw))
-	dec.KnownFields(true)
-	if err := dec.Decode(&f); err != nil && !errors.Is(err, io.EOF) {
-		return nil, refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("%s: %v", source, err),
-			"raftboard schema -o json shows the form")
+	if err := a.in.Decode(source, "raftboard schema -o json shows the form", &f); err != nil {
+		return nil, err
 	}
 	if err := f.applyFileRate(); err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/transport/certs"
 )
@@ -106,9 +107,13 @@ func (a *app) certShowCommand() *cobra.Command {
 }
 
 func (a *app) showCertificates(path string) error {
-	list, err := certs.Read(path)
+	text, err := a.in.Bytes(path)
 	if err != nil {
-		return exitcode.Usagef("raftboard cert show ./certs/n1.crt", "%v", err)
+		return err
+	}
+	list, err := certs.Parse(text)
+	if err != nil {
+		return exitcode.Usagef("raftboard cert show ./certs/n1.crt", "%s: %v", userfile.Label(path), err)
 	}
 	v := render.View{Table: &render.Table{Columns: render.Cols("SUBJECT", "NAMES", "GOOD FOR", "EXPIRES", "ISSUER", "+SERIAL")}}
 	for _, c := range list {

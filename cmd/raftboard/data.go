@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -39,10 +38,10 @@ func (l *leaseFlags) declareClaim(fs *pflag.FlagSet) {
 
 // of gives the generation for a key: --gen, or what run handed to its child.
 func (l *leaseFlags) of(key string) uint64 {
-	if l.generation != 0 || os.Getenv("RAFTBOARD_KEY") != key {
+	if l.generation != 0 || getenv("RAFTBOARD_KEY") != key {
 		return l.generation
 	}
-	n, err := strconv.ParseUint(os.Getenv("RAFTBOARD_GENERATION"), 10, 64)
+	n, err := strconv.ParseUint(getenv("RAFTBOARD_GENERATION"), 10, 64)
 	if err != nil {
 		return 0
 	}

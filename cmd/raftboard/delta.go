@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -149,12 +151,15 @@ func (a *app) stateCommand() *cobra.Command {
 }
 
 func (a *app) importState(ctx context.Context, b *client.Board, file string) (*boardpb.Result, error) {
-	raw, err := a.readInput(file)
+	raw, err := a.in.Text(file)
 	if err != nil {
 		return nil, err
 	}
 	all, err := client.ParseWatermarks(raw)
 	if err != nil {
+		if mistake, known := errors.AsType[*exitcode.Refused](userfile.Explain(file, raw)); known {
+			return nil, exitcode.Usagef(mistake.Result.Hint, "%s", mistake.Result.Message)
+		}
 		return nil, exitcode.Usagef("raftboard transcript state   prints the form", "%s: %v", file, err)
 	}
 	return settled(b.ImportWatermarks(ctx, all))

@@ -33,7 +33,7 @@ func (a *app) digestCommand() *cobra.Command {
 			if len(args) == 0 && file == "" {
 				return a.planDigest(ctx, q)
 			}
-			if o.Text, err = a.textOf(args, file); err != nil {
+			if o.Text, err = readText(args, file, a.in.Text); err != nil {
 				return err
 			}
 			if o.SourceHash, err = hex.DecodeString(hash); err != nil || hash == "" {

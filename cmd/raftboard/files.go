@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -31,32 +30,6 @@ func (a *app) file(ctx context.Context, cmd *boardpb.Command) error {
 		return err
 	}
 	return a.printResult(r, r.GetFile().GetText())
-}
-
-// fileText is a text as it is: the argument, or - for standard input, or --file.
-func (a *app) fileText(args []string, file string) (string, error) {
-	switch {
-	case len(args) > 0 && file != "":
-		return "", exitcode.Usagef("leave out one of them", "both a text and a file were given")
-	case len(args) == 0 && file == "":
-		return "", exitcode.Usagef("TEXT or - or --file FILE", "a text is missing")
-	case len(args) > 0 && args[0] != "-":
-		return args[0], textual([]byte(args[0]))
-	case len(args) > 0:
-		file = "-"
-	}
-	raw, err := a.readInput(file)
-	if err != nil {
-		return "", err
-	}
-	return string(raw), textual(raw)
-}
-
-func textual(raw []byte) error {
-	if at := badText(raw); at >= 0 {
-		return refusal(boardpb.Code_CODE_BAD_ENCODING, fmt.Sprintf("the text is not UTF-8, or has a NUL, at byte %d", at), "convert it to UTF-8 first")
-	}
-	return nil
 }
 
 func (a *app) filesViewCommand() *cobra.Command {
@@ -146,7 +119,7 @@ func (a *app) filesCreateCommand() *cobra.Command {
 			`raftboard files create /shared_memory/plan.md --file plan.md --loop $LOOP`},
 		args: cobra.RangeArgs(1, 2),
 		run: func(ctx context.Context, args []string) error {
-			text, err := a.fileText(args[1:], file)
+			text, err := readText(args[1:], file, a.in.Bytes)
 			if err != nil {
 				return err
 			}
@@ -164,13 +137,13 @@ func (a *app) filesStrReplaceCommand() *cobra.Command {
 			`raftboard files str-replace /shared_memory/plan.md --old-file old.txt --new-file new.txt`},
 		args: cobra.RangeArgs(1, 3),
 		run: func(ctx context.Context, args []string) error {
-			old, err := a.fileText(args[1:min(2, len(args))], oldFile)
+			old, err := readText(args[1:min(2, len(args))], oldFile, a.in.Bytes)
 			if err != nil {
 				return err
 			}
 			now := ""
 			if rest := args[min(2, len(args)):]; len(rest) > 0 || newFile != "" {
-				if now, err = a.fileText(rest, newFile); err != nil {
+				if now, err = readText(rest, newFile, a.in.Bytes); err != nil {
 					return err
 				}
 			}
@@ -193,7 +166,7 @@ func (a *app) filesInsertCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			text, err := a.fileText(args[2:], file)
+			text, err := readText(args[2:], file, a.in.Bytes)
 			if err != nil {
 				return err
 			}
@@ -211,7 +184,7 @@ func (a *app) filesAppendCommand() *cobra.Command {
 			`make test | raftboard files append /shared_memory/log.txt -`},
 		args: cobra.RangeArgs(1, 2),
 		run: func(ctx context.Context, args []string) error {
-			text, err := a.fileText(args[1:], file)
+			text, err := readText(args[1:], file, a.in.Bytes)
 			if err != nil {
 				return err
 			}

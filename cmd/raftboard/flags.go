@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
 	"raftboard/transport/certs"
@@ -51,6 +52,7 @@ type app struct {
 	stderrTerminal bool
 
 	g       globals
+	in      *userfile.Reader
 	out     *render.Printer
 	conn    *conn // made by the first command that needs it
 	started bool  // the command line was understood
@@ -148,7 +150,7 @@ func readEnv(fs *pflag.FlagSet) error {
 	var err error
 	fs.VisitAll(func(f *pflag.Flag) {
 		variable := variableOf(f)
-		value := os.Getenv(variable)
+		value := getenv(variable)
 		if err != nil || f.Changed || variable == "" || value == "" {
 			return
 		}
@@ -167,7 +169,7 @@ func readCommandEnv(cmd *cobra.Command) error {
 }
 
 // prepare runs before every command: variables, checks of the global flags, the printer.
-func (a *app) prepare(cmd *cobra.Command, _ []string) error {
+func (a *app) prepare(cmd *cobra.Command, args []string) error {
 	if err := readCommandEnv(cmd); err != nil {
 		return err
 	}
@@ -191,8 +193,8 @@ func (a *app) prepare(cmd *cobra.Command, _ []string) error {
 	auto := a.stdoutTerminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 	a.out = &render.Printer{Out: a.stdout, Form: form, Template: text, Terminal: a.stdoutTerminal, NoHeaders: g.noHeaders,
 		Color: g.color == "always" || g.color == "auto" && auto}
-	a.started = true
-	return nil
+	a.in, a.started = userfile.NewReader(cmd.Context(), a.stdin), true
+	return checkArguments(cmd, args)
 }
 
 // readMode turns --consistency and --at-least into what a read carries.

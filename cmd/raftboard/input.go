@@ -1,108 +1,96 @@
 package main
 
 import (
-	"fmt"
-	"io"
-	"os"
+	"cmp"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 )
 
-// maxInput bounds what is read from a file or a pipe: the largest request.
-const maxInput = 1 << 20
-
 // valueFlags say where a value comes from when it is no argument.
 type valueFlags struct {
-	file string
-	text bool
+	file  string
+	text  bool
+	field string // of the request that takes the value
 }
 
 func (v *valueFlags) declare(fs *pflag.FlagSet) {
 	v.declareFile(fs)
+	v.field = "value"
 	fs.BoolVar(&v.text, "text", false, "the input is text: store it as one JSON string")
+	fromEnv(fs, "text")
 }
+
+const patchField = "patch"
 
 // declareFile is for phases, whose data is an object and never text.
 func (v *valueFlags) declareFile(fs *pflag.FlagSet) {
+	v.field = patchField
 	fs.StringVar(&v.file, "file", "", "read the value from this file, byte for byte (- is standard input)")
 }
 
-// read gets the value of a write: VALUE, - for standard input, @FILE, or --file.
-func (v *valueFlags) read(a *app, args []string) ([]byte, error) {
-	source := v.file
+// source returns the input that holds the value: - or @FILE or --file. It is "" for a literal argument.
+func (v *valueFlags) source(args []string) (string, error) {
 	switch {
-	case len(args) == 0 && source == "":
-		return nil, exitcode.Usagef(`'"text"' or - or @FILE`, "a value is missing")
-	case len(args) > 0 && source != "":
-		return nil, exitcode.Usagef("leave out one of them", "both a value and --file were given")
-	case len(args) > 0 && args[0] == "-":
-		source = "-"
-	case len(args) > 0 && strings.HasPrefix(args[0], "@"):
-		source = args[0][1:]
-		if source == "" {
-			return nil, exitcode.Usagef("@FILE", "@ names no file")
-		}
-	case len(args) > 0:
-		return v.wrap([]byte(args[0]))
+	case len(args) == 0 && v.file == "":
+		return "", exitcode.Usagef(`'"text"' or - or @FILE`, "a value is missing")
+	case len(args) == 0:
+		return v.file, nil
+	case v.file != "":
+		return "", exitcode.Usagef("leave out one of them", "both a value and --file were given")
+	case args[0] == "@":
+		return "", exitcode.Usagef("@FILE", "@ names no file")
+	case args[0] == userfile.Standard || strings.HasPrefix(args[0], "@"):
+		return strings.TrimPrefix(args[0], "@"), nil
 	}
-	raw, err := a.readInput(source)
-	if err != nil {
+	return "", nil
+}
+
+// load returns the value unchecked, and tells whether it was a literal argument.
+func (v *valueFlags) load(args []string, read func(name string) ([]byte, error)) (raw []byte, literal bool, err error) {
+	source, err := v.source(args)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case source == "":
+		return []byte(args[0]), true, nil
+	}
+	raw, err = read(source)
+	return raw, false, err
+}
+
+// read gets the value of a write. Without --text its bytes stay as they are.
+func (v *valueFlags) read(a *app, args []string) ([]byte, error) {
+	raw, literal, err := v.load(args, a.in.Bytes)
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	return v.wrap(raw)
-}
-
-// readInput reads a file or standard input ("-"), bounded.
-func (a *app) readInput(source string) ([]byte, error) {
-	r := a.stdin
-	if source != "-" {
-		f, err := os.Open(source)
-		if err != nil {
-			return nil, exitcode.Usagef("", "%v", err)
-		}
-		defer f.Close()
-		r = f
-	}
-	raw, err := io.ReadAll(io.LimitReader(r, maxInput+1))
-	if err != nil {
-		return nil, exitcode.Usagef("", "reading %s: %v", source, err)
-	}
-	if len(raw) > maxInput {
-		return nil, refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("%s holds more than %d bytes, the largest request",
-			source, maxInput),
-			"store it elsewhere and put a reference on the board")
-	}
-	return raw, nil
-}
-
-// wrap makes a JSON string of text; without --text the bytes stay as they are.
-func (v *valueFlags) wrap(raw []byte) ([]byte, error) {
-	if !v.text {
+	case v.text:
+		return render.AppendString(nil, string(raw)), userfile.CheckText("the text", string(raw))
+	case len(raw) == 0 && v.field != "value": // the board decides whether it may be left out
 		return raw, nil
 	}
-	if at := badText(raw); at >= 0 {
-		return nil, refusal(boardpb.Code_CODE_BAD_ENCODING, fmt.Sprintf("the text is not UTF-8, or has a NUL, at byte %d", at),
-			"convert it to UTF-8 first")
-	}
-	return render.AppendString(nil, string(raw)), nil
+	return raw, userfile.Value{Field: v.field, Argument: literal, TextFlag: v.field != patchField}.Check(raw)
 }
 
-// badText gives the offset of the first byte that is no text, or -1.
-func badText(raw []byte) int {
-	for i := 0; i < len(raw); {
-		r, size := utf8.DecodeRune(raw[i:])
-		if r == 0 || r == utf8.RuneError && size <= 1 {
-			return i
-		}
-		i += size
+// readText gets a text: the argument, or - for standard input, or --file. A leading @ names no file here.
+func readText(args []string, file string, read func(name string) ([]byte, error)) (string, error) {
+	switch {
+	case len(args) > 0 && file != "":
+		return "", exitcode.Usagef("leave out one of them", "both a text and a file were given")
+	case len(args) == 0 && file == "":
+		return "", exitcode.Usagef("TEXT or - or --file FILE", "a text is missing")
+	case len(args) > 0 && args[0] != userfile.Standard:
+		return args[0], nil
 	}
-	return -1
+	file = cmp.Or(file, userfile.Standard)
+	raw, err := read(file)
+	return string(raw), cmp.Or(err, userfile.CheckText(userfile.Label(file), string(raw)))
 }
 
 // refusal is one this program decides, in the form the board would give it.

@@ -90,7 +90,7 @@ func (a *app) report(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	if ctx.Err() != nil && exitcode.From(err) == exitcode.Unavailable { // nobody waited for the answer
+	if ctx.Err() != nil && (exitcode.From(err) == exitcode.Unavailable || a.in.Interrupted()) { // nobody waited for the answer or the input
 		err = fmt.Errorf("interrupted: %w", context.Canceled)
 	}
 	line, hint := exitcode.Explain(err)

@@ -7,6 +7,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -97,7 +98,7 @@ func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 	if _, said := run(exitcode.Usage, "", "history facts/big --diff"); !strings.Contains(said, "raftboard get facts/big@2 --raw") {
 		t.Errorf("a long diff: %s", said)
 	}
-	if _, said := run(exitcode.Unacceptable, strings.Repeat("1", maxInput+1), "append facts/big -"); !strings.Contains(said, "reference") {
+	if _, said := run(exitcode.Unacceptable, strings.Repeat("1", userfile.MaxBytes+1), "append facts/big -"); !strings.Contains(said, "reference") {
 		t.Errorf("a large input: %s", said)
 	}
 	if _, said := run(exitcode.Unacceptable, strings.Repeat("[", jsonform.MaxTxnDepth+1), "txn -"); !strings.Contains(said, "flatten") {

@@ -28,11 +28,20 @@ func (a *app) phaseDefineCommand() *cobra.Command {
 	var needs, expect []string
 	var name string
 	var strict bool
-	c := leaf(verb{use: "define PHASE", short: "Make a phase, or change what is expected of it (orchestrator)",
+	c := leaf(verb{use: "define PHASE|@FILE", short: "Make a phase, or change what is expected of it (orchestrator)",
+		long: "@FILE defines all phases of a JSON or YAML document, and @- reads it from standard input. Other phases stay.\n" +
+			`  {"phases": {"research": {"name": "Find sources", "dependencies": [], "expected_data": {"sources": {"type": "array"}}}}}` + "\n" +
+			"raftboard phase export --definitions writes such a document.",
 		examples: [2]string{`raftboard phase define research --expect sources:array,summary:string`,
 			`raftboard phase define analysis --needs research`},
 		args: cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
+			if file, isFile := strings.CutPrefix(args[0], "@"); isFile {
+				if name != "" || strict || len(needs)+len(expect) > 0 {
+					return exitcode.Usagef("put them into the document", "--name, --needs, --expect and --strict do not apply to @FILE")
+				}
+				return a.definePhases(ctx, file)
+			}
 			p := &boardpb.PhaseSpec{Id: args[0], Name: name, Dependencies: needs, Strict: strict}
 			for _, text := range expect {
 				key, kind, found := strings.Cut(text, ":")

@@ -123,7 +123,7 @@ func (a *app) postCommand() *cobra.Command {
 // givenFlag returns the name of a flag of the set that is on the command line, or "".
 func givenFlag(fs *pflag.FlagSet) (name string) {
 	fs.VisitAll(func(f *pflag.Flag) {
-		if f.Changed {
+		if f.Changed && getenv(variableOf(f)) == "" {
 			name = f.Name
 		}
 	})

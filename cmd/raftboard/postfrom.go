@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlogfile"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -111,14 +111,13 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 	if f.read.Key, err = backlogfile.ParseTemplate(f.template); err != nil {
 		return nil, exitcode.Usagef(postFromUsage+"; "+backlogfile.KeyHint, "--key: %v", err)
 	}
-	in := a.stdin
-	if f.path != "-" {
-		opened, err := os.Open(f.path)
-		if err != nil {
-			return nil, exitcode.Usagef("--from names a file, or - for standard input", "%v", err)
-		}
-		defer func() { _ = opened.Close() }()
-		in, f.read.Name = opened, f.path
+	in, err := a.in.Open(f.path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = in.Close() }()
+	if f.path != userfile.Standard {
+		f.read.Name = f.path
 	}
 	file, err = backlogfile.Read(in, f.read)
 	if fault, is := errors.AsType[*backlogfile.Error](err); is {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -348,13 +347,6 @@ func (a *app) follow(ctx context.Context, b *client.Board, keys []string, from u
 		return a.out.Stream(render.From(jsonform.Entry(entry, true)), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
 			"AUTHOR", "VALUE"),
 			[]render.Cell{{Text: entry.GetKey()}, {Text: num(entry.GetVersion())}, {Text: num(entry.GetRev())},
-				{Text: clockTime(entry.GetWallMs())}, {Text: entry.GetAuthor()}, {Text: string(entry.GetValue())}})
+				{Text: render.Time(entry.GetWallMs())}, {Text: entry.GetAuthor()}, {Text: string(entry.GetValue())}})
 	})
-}
-
-func clockTime(ms int64) string {
-	if ms == 0 {
-		return ""
-	}
-	return time.UnixMilli(ms).Format("15:04:05")
 }

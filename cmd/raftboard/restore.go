@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -40,7 +39,7 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			header, view, err := loadSnapshot(args[0])
+			header, view, err := a.loadSnapshot(args[0])
 			if err != nil {
 				return err
 			}
@@ -80,7 +79,7 @@ func (a *app) boardImportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			b, _, err := replayed(args[0])
+			b, _, err := a.replayed(args[0])
 			if err != nil {
 				return err
 			}
@@ -91,10 +90,10 @@ func (a *app) boardImportCommand() *cobra.Command {
 }
 
 // loadSnapshot reads a snapshot and proves it.
-func loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, error) {
-	f, err := os.Open(path)
+func (a *app) loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, error) {
+	f, err := a.in.Open(path)
 	if err != nil {
-		return nil, nil, exitcode.Usagef("", "%v", err)
+		return nil, nil, err
 	}
 	defer f.Close()
 	loader := state.NewLoader()

@@ -187,7 +187,7 @@ func (a *app) settle(f *runFlags, lease *client.Lease, failure string) error {
 	var result []byte
 	var unreadable error
 	if failure == "" && f.result != "" {
-		v := valueFlags{file: f.result, text: f.text}
+		v := valueFlags{file: f.result, text: f.text, field: "result"}
 		if result, unreadable = v.read(a, nil); unreadable != nil {
 			failure = "the result could not be read"
 		}

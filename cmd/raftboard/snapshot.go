@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
@@ -23,11 +23,16 @@ func (a *app) snapshotCommand() *cobra.Command {
 func (a *app) snapshotSaveCommand() *cobra.Command {
 	var node string
 	c := leaf(verb{use: "save FILE", short: "Write a consistent, checked copy of the whole state to a file",
-		long:     "The file appears only when it is whole and its checksum is right. An existing file is not replaced.",
+		long: "The file appears only when it is whole and its checksum is right. An existing file is not replaced.\n" +
+			"FILE - is standard output. A pipe cannot take back a broken copy, so check the exit code (set -o pipefail).",
 		examples: [2]string{`raftboard snapshot save board-$(date +%F).snap`, `raftboard snapshot save copy.snap --node node-3`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
+			a.claimStdout(args[0])
+			if userfile.IsStdout(args[0]) && a.stdoutTerminal {
+				return exitcode.Usagef("raftboard snapshot save board.snap", "a snapshot is binary, and standard output is a terminal")
+			}
 			if node != "" {
 				if err := a.pinNode(ctx, node); err != nil {
 					return err
@@ -63,31 +68,21 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	}
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
-	err = newFile(path, "; raftboard snapshot inspect "+path+" shows what it is", func(w io.Writer) (err error) {
+	err = a.save(path, "; raftboard snapshot inspect "+path+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
 		index, term, err = c.Snapshot(ctx, w)
 		return refused(err)
-	}, func(name string) (err error) {
-		if header, err = verifyFile(name); err != nil {
+	}, Check: func(r io.Reader) (err error) {
+		if header, err = fsm.VerifySnapshot(r); err != nil {
 			return fmt.Errorf("the copy is damaged: %w", err)
 		}
 		return nil
-	})
+	}})
 	if err != nil {
 		return err
 	}
 	o := render.Obj("file", path, "index", index, "term", term, "format", header.GetFormat(), "digest",
 		fmt.Sprintf("%x", header.GetDigest()))
-	return a.out.Print(render.View{Object: o, Names: []string{path},
-		Text: fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest())})
-}
-
-func verifyFile(path string) (*boardpb.SnapshotHeader, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return fsm.VerifySnapshot(bufio.NewReader(f))
+	return a.printSaved(path, o, fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest()))
 }
 
 // boardTally counts what a snapshot holds of one board.
@@ -101,9 +96,9 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 		examples: [2]string{`raftboard snapshot inspect board.snap`, `raftboard snapshot inspect board.snap -o json`},
 		args:     cobra.ExactArgs(1),
 		run: func(_ context.Context, args []string) error {
-			f, err := os.Open(args[0])
+			f, err := a.in.Open(args[0])
 			if err != nil {
-				return exitcode.Usagef("", "%v", err)
+				return err
 			}
 			defer f.Close()
 			var order []string
@@ -125,7 +120,7 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 }
 
 func noSnapshot(path string, err error) error {
-	return &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s is no whole snapshot: %v", path, err),
+	return &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s is no whole snapshot: %v", userfile.Label(path), err),
 		Hint: "raftboard snapshot save FILE makes a new one; the file of one board is for raftboard board import"}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -33,7 +32,7 @@ func (a *app) postMessageCommand() *cobra.Command {
 		args: cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
-			text, err := a.textOf(args, file)
+			text, err := readText(args, file, a.in.Text)
 			if err != nil {
 				return err
 			}
@@ -69,22 +68,6 @@ func conversationFlags(desk string, thread uint64) (flags string) {
 		flags += " --thread " + num(thread)
 	}
 	return flags
-}
-
-// textOf is what a message says. It may begin with "@", which names somebody and no file.
-func (a *app) textOf(args []string, file string) (string, error) {
-	switch {
-	case len(args) == 1 && file != "":
-		return "", exitcode.Usagef("leave out one of them", "both a text and --file were given")
-	case len(args) == 1 && args[0] != "-":
-		return args[0], nil
-	case len(args) == 0 && file == "":
-		return "", exitcode.Usagef(`'text' or - or --file FILE`, "a text is missing")
-	case file == "":
-		file = "-"
-	}
-	raw, err := a.readInput(file)
-	return string(raw), err
 }
 
 func (a *app) showCommand() *cobra.Command {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -37,13 +39,13 @@ func (a *app) txnCommand() *cobra.Command {
 		args: cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
-			raw, err := a.readInput(args[0])
+			raw, err := a.in.Text(args[0])
 			if err != nil {
 				return err
 			}
 			txn, bad := jsonform.ParseTxn(raw)
 			if bad != nil {
-				return &exitcode.Refused{Result: bad}
+				return cmp.Or[error](userfile.Explain(args[0], raw), &exitcode.Refused{Result: bad})
 			}
 			return a.sendTxn(ctx, txn)
 		}})

@@ -111,7 +111,7 @@ func (a *app) toolCommand() *cobra.Command {
 			`raftboard tool bb_append '{"key":"findings/api","content":"port 8970","summary":"the port"}' --as worker-1`},
 		args: cobra.ExactArgs(2),
 		run: func(ctx context.Context, args []string) error {
-			raw, err := input.read(a, args[1:])
+			raw, _, err := input.load(args[1:], a.in.Text) // the tool explains bad input to the model
 			if err != nil {
 				return err
 			}

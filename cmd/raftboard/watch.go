@@ -155,7 +155,7 @@ func (a *app) watched(ctx context.Context, f watchFlags, e *boardpb.Event, entry
 	if e.GetKind() != boardpb.Kind_KIND_UNSPECIFIED {
 		kind = jsonform.KindWord(e.GetKind())
 	}
-	row := []render.Cell{{Text: fmt.Sprintf("%-5d", e.GetRev())}, {Text: clockTime(e.GetWallMs())},
+	row := []render.Cell{{Text: fmt.Sprintf("%-5d", e.GetRev())}, {Text: render.Time(e.GetWallMs())},
 		{Text: fmt.Sprintf("%-13s", kind)},
 		{Text: fmt.Sprintf("%-20s", e.GetKey())}, {Text: fmt.Sprintf("%-10s", e.GetAuthor())}, {Text: eventDetail(e)}}
 	if f.values && entry != nil {

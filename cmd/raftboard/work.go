@@ -274,7 +274,7 @@ func (a *app) completeCommand() *cobra.Command {
 		run: func(ctx context.Context, args []string) error {
 			op := &boardpb.Complete{Key: args[0], Generation: lease.of(args[0]), ResultsKey: resultsKey, Cites: cites}
 			if result != "" {
-				v := valueFlags{text: text}
+				v := valueFlags{text: text, field: "result"}
 				raw, err := v.read(a, []string{result})
 				if err != nil {
 					return err
@@ -288,6 +288,7 @@ func (a *app) completeCommand() *cobra.Command {
 	c.Flags().StringVar(&result, "result", "", "JSON, - or @FILE")
 	c.Flags().StringVar(&resultsKey, "results-key", "", "store the result under this key of yours, in the same commit")
 	c.Flags().BoolVar(&text, "text", false, "the result is text: store it as one JSON string")
+	fromEnv(c.Flags(), "text")
 	c.ValidArgsFunction = a.completeClaims
 	return c
 }

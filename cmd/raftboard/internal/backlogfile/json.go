@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 )
@@ -55,9 +56,14 @@ func (r *reader) readJSON(text string, format Format) error {
 // where the row starts, because a missing brace is only noticed in the next row.
 func syntaxError(text string, start int, inArray bool) error {
 	err := json.Unmarshal([]byte(text[start:]), new(json.RawMessage))
-	var syntax *json.SyntaxError
-	if inArray && errors.As(err, &syntax) {
-		start += max(int(syntax.Offset)-1, 0)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		at := start + max(int(syntax.Offset)-1, 0)
+		if inArray {
+			start = at
+		}
+		if what, fix, line := userfile.Mistake(text, at); what != "" && (inArray || line == lineAt(text, start)) {
+			return errorAt(line, fix, "the text is not valid JSON: it has %s", what)
+		}
 	}
 	return errorAt(lineAt(text, start), jsonHint, "the text is not valid JSON: %v", err)
 }

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
+
+	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 const (
@@ -70,13 +71,9 @@ func withoutCodeFence(text string) string {
 }
 
 func (r *reader) encodingOf(raw string) (encoding.Encoding, error) {
-	switch {
-	case strings.HasPrefix(raw, byteOrderMark):
-		return unicode.UTF8, nil
-	case strings.HasPrefix(raw, "\xff\xfe\x00\x00"), strings.HasPrefix(raw, "\x00\x00\xfe\xff"):
-		return utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), nil
-	case strings.HasPrefix(raw, "\xff\xfe"), strings.HasPrefix(raw, "\xfe\xff"):
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), nil
+	switch marked := userfile.MarkedEncoding(raw); {
+	case marked != nil:
+		return marked, nil
 	case r.opts.Encoding != "":
 		enc, err := htmlindex.Get(strings.Replace(strings.ToLower(r.opts.Encoding), "latin-", "latin", 1))
 		if err != nil {

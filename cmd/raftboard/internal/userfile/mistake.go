@@ -1,0 +1,79 @@
+package userfile
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+)
+
+// Mistake names the common slip that makes text stop being JSON at an offset, with its line and its
+// remedy. If it knows none, what is empty.
+func Mistake(text string, at int) (what, fix string, line int) {
+	before, rest := strings.TrimRight(text[:at], " \t\r\n"), text[at:]
+	starts := func(pattern string) bool { return regexp.MustCompile(`^(?:` + pattern + `)`).MatchString(rest) }
+	switch {
+	case MarkedEncoding(text) != nil:
+		what, fix = "a byte order mark", "a value is stored byte for byte, so save it as UTF-8 without a byte order mark (BOM)"
+	case !looksLikeJSON(text) && !starts(`(NaN|Infinity)\s*$`):
+	case starts("```|~~~"):
+		what, fix = "a Markdown code fence", "remove the fence lines around the JSON"
+	case strings.HasSuffix(before, ",") && starts(`[\]}]`):
+		what, fix, at = "a trailing comma", "remove the comma before the closing bracket", len(before)-1
+	case starts(`//|/\*|#`):
+		what, fix = "a comment", "remove it: JSON has no comments"
+	case starts(`NaN|Infinity`):
+		what, fix = "NaN or Infinity", "write null or a string: JSON has only finite numbers"
+	case starts(`(True|False|None|undefined)\b`):
+		what, fix = "a Python or JavaScript constant", "write true, false or null"
+	case starts(`['‘’“”„]`):
+		what, fix = "a single or typographic quote", `put straight double quotes (") around names and strings`
+	case before != "" && strings.ContainsAny(before[len(before)-1:], "]}") && starts(`[\[{]`):
+		what, fix = "a second value without a comma", "put the values into one array, with commas between them"
+	}
+	return what, fix, lineAt(text, at)
+}
+
+// looksLikeJSON tells a broken object or array, perhaps behind a fence or comments, from prose such as
+// "[draft] notes".
+func looksLikeJSON(text string) bool {
+	const preamble = "(?:\\s|(?:```|~~~|//|#).*\n|/\\*(?s:.*?)\\*/)*"
+	return regexp.MustCompile(`^` + preamble + `(?:\{|\[\s*(?:[^\pL\s]|$|NaN|Infinity|None|null|[Tt]rue|[Ff]alse)|` + "```json)").MatchString(text)
+}
+
+// Value says where a JSON value comes from, which decides the advice if it is invalid.
+type Value struct {
+	Field    string // of the request, such as "value"
+	Argument bool   // it has passed through a shell
+	TextFlag bool   // the command has --text
+}
+
+// Check refuses data that the board would refuse as no JSON, with the same code, field and offset. It
+// advises --text only for prose, because that flag would store a broken document as a string.
+func (v Value) Check(data []byte) error {
+	code, at, why := board.CheckJSON(data)
+	if code == boardpb.Code_CODE_UNSPECIFIED {
+		return nil
+	}
+	text := string(data)
+	what, hint, line := Mistake(text, at)
+	detail := fmt.Sprintf("%s at byte %d (line %d)", why, at, line)
+	switch {
+	case v.Argument && regexp.MustCompile(`^[\[\s]*\{\s*[\pL\d_$@][^"':]*:[^"]*$|^\[\pL[^"\s]*\]$`).MatchString(text) && what == "":
+		hint = `your shell removed the quotes: put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`
+	case what != "":
+		detail = fmt.Sprintf("line %d has %s (byte %d)", line, what, at)
+	case code == boardpb.Code_CODE_BAD_ENCODING:
+		_, hint = exitcode.Explain(CheckText(v.Field, text))
+	case v.TextFlag && !looksLikeJSON(text):
+		hint = `write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`
+	default:
+		hint = fmt.Sprintf("correct the JSON in line %d", line)
+	}
+	refused := refuse(code, hint, "%s is no JSON document: %s", v.Field, detail)
+	refused.Result.Field, refused.Result.Offset = v.Field, uint64(at)
+	return refused
+}
