@@ -81,6 +81,7 @@ type board struct {
 	endedLoops btree.Set[string] // check time, loop: the order in which they give way
 	queues     []readyQueue      // by namespace
 	patterns   patternQueues
+	statuses   statusIndex
 	neededBy   btree.Set[string]   // prerequisite NUL unfinished dependent
 	expiring   []btree.Set[string] // by namespace, rev and key: the done items that its retention applies to
 	retention  Deadline            // when the next of those goes; zero: never
@@ -225,7 +226,7 @@ func (b *board) recount() {
 	b.last.key, b.last.space = "", nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
 	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, btree.Set[string]{}
-	b.expiring = nil
+	b.expiring, b.statuses = nil, statusIndex{}
 	if len(b.schema.retaining) > 0 {
 		b.expiring = make([]btree.Set[string], len(b.schema.spaces))
 	}

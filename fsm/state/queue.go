@@ -99,6 +99,7 @@ func (b *board) indexItem(l *boardpb.Lease) {
 	if space.expires(l) {
 		b.expiring[space.Number].Insert(revKey(l.Rev, l.Key))
 	}
+	b.statuses.add(l)
 	b.patterns.follow(l, +1, b.leases.len())
 }
 
@@ -114,6 +115,7 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 	if space.expires(l) {
 		b.expiring[space.Number].Delete(revKey(l.Rev, l.Key))
 	}
+	b.statuses.remove(l)
 	b.patterns.follow(l, -1, b.leases.len())
 }
 

@@ -64,6 +64,7 @@ type published struct {
 	changes     eventLog
 	notes       eventLog
 	counts      []*boardpb.NamespaceCounts
+	statuses    publishedStatuses
 	current     *btree.Map[uint64, *orderBlock]
 	authors     *btree.Map[string, uint32]
 }
@@ -100,7 +101,7 @@ func (b *board) publish(at uint64) *published {
 		files: b.files.publish(), fileChanges: b.fileChanges.publish(), seen: b.seen.publish(), members: b.members.publish(),
 		changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
 		authors: b.authors.index.Copy(), citing: b.citations(), messages: b.messages.publish(), said: b.talk(),
-		watermarks: b.watermarks.publish(),
+		watermarks: b.watermarks.publish(), statuses: b.statuses.publish(),
 	}
 }
 

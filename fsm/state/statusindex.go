@@ -1,0 +1,61 @@
+package state
+
+import (
+	"github.com/tidwall/btree"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
+// few among many ready and done ones.
+type statusIndex [3]struct {
+	items     btree.Map[string, *boardpb.Lease]
+	published *btree.Map[string, *boardpb.Lease] // the copy that Views hold; nil after a change
+}
+
+type publishedStatuses [3]*btree.Map[string, *boardpb.Lease]
+
+func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
+	switch s {
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
+		return 0, true
+	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
+		return 1, true
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		return 2, true
+	}
+	return 0, false
+}
+
+func (x *statusIndex) add(l *boardpb.Lease) {
+	if i, indexed := statusSlot(l.Status()); indexed {
+		x[i].items.Set(l.Key, l)
+		x[i].published = nil
+	}
+}
+
+func (x *statusIndex) remove(l *boardpb.Lease) {
+	if i, indexed := statusSlot(l.Status()); indexed {
+		x[i].items.Delete(l.Key)
+		x[i].published = nil
+	}
+}
+
+func (x *statusIndex) publish() (out publishedStatuses) {
+	for i := range x {
+		if x[i].published == nil && x[i].items.Len() > 0 {
+			x[i].published = x[i].items.Copy()
+		}
+		out[i] = x[i].published
+	}
+	return out
+}
+
+// ItemsWithStatus is Leases for one status. For held, parked and delayed items it looks at no others.
+func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key string, l *boardpb.Lease) bool) {
+	if i, indexed := statusSlot(s); !indexed || b.past != nil || b.execution != "" {
+		b.Leases(from, func(key string, l *boardpb.Lease) bool { return l.Status() != s || each(key, l) })
+	} else if b.statuses[i] != nil {
+		b.statuses[i].Ascend(from, each)
+	}
+}
