@@ -3,6 +3,7 @@ package board
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -107,6 +108,9 @@ func NewEventQuery(b *state.Board, f EventFilter) (*EventQuery, *boardpb.Result)
 		}
 		q.notes = q.notes || state.IsNote(k)
 	}
+	if role, is := strings.CutPrefix(f.To, "role:"); is && boardpb.Role_value["ROLE_"+strings.ToUpper(role)] == 0 {
+		return nil, bad("to", "there is no role %+q; events go to orchestrator, supervisor or a principal", clip(role))
+	}
 	if len(f.Patterns) > 0 {
 		var r *boardpb.Result
 		if q.matcher, q.unmatched, r = NewMatcher(b, f.Patterns); r != nil {
@@ -137,7 +141,7 @@ func (q *EventQuery) Match(ev *boardpb.Event) bool {
 		return false
 	case q.f.ExcludeAuthor != "" && ev.Author == q.f.ExcludeAuthor:
 		return false
-	case q.f.To != "" && ev.To != q.f.To:
+	case q.f.To != "" && ev.To != q.f.To && strings.TrimPrefix(ev.To, "role:") != q.f.To:
 		return false
 	case q.f.Execution != "" && ev.Execution != q.f.Execution:
 		return false

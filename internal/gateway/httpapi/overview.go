@@ -6,6 +6,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/modeltext"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -45,6 +46,7 @@ func getView(q *request, in *getViewInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
+	view.Text = nextstep.ViewAdvice(view.Text, "see GET /keys and GET /history")
 	return jsonform.View(read.Rev, view), nil
 }
 
@@ -65,6 +67,9 @@ func getStats(q *request, in *reading) (jsonform.Object, error) {
 	stats, read, err := q.board.Stats(q.ctx, q.readOptions(*in))
 	if err != nil {
 		return nil, err
+	}
+	for i, advice := range stats.Advice {
+		stats.Advice[i] = nextstep.Routes(advice)
 	}
 	return jsonform.Stats(q.board.Name(), read.Rev, stats), nil
 }

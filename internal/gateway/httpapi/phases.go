@@ -1,11 +1,11 @@
 package httpapi
 
 import (
-	"fmt"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
 )
 
 func phaseRoutes() group {
@@ -96,9 +96,7 @@ func getPhase(q *request, in *struct {
 	case waitedOut && phase.GetStatus() != boardpb.PhaseStatus_PHASE_STATUS_COMPLETED:
 		answer.Add("outcome", "timeout")
 	case got.GetNotReady():
-		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: "phase:" + in.Phase, Holder: phase.GetOwner(),
-			Message: fmt.Sprintf("phase %s is %s, and you may read it once it is completed", in.Phase, jsonform.PhaseStatus(phase)),
-			Hint:    "wait for it with ?wait_ms=60000"})
+		return nil, refuse(nextstep.HiddenPhase(phase))
 	case wait > 0:
 		answer.Add("outcome", "ok")
 	}

@@ -10,7 +10,7 @@ func recordShapes() shapes {
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of?
 			results?:[Result]`,
-		"Problem":  "type? title status:int detail? ...Result text? ref?",
+		"Problem":  "type? title status:int detail? next_step? ...Result text? ref?",
 		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
 		"Ended":    "key generation:int cause time",

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
 )
 
 const (
@@ -147,11 +149,14 @@ func (q *request) sendProblem(err error) {
 	if res.GetReplayed() {
 		q.w.Header().Set(headerReplayed, "true")
 	}
+	status, call := problem.Status(res), nextstep.Call{}
 	if e, ok := errors.AsType[statusError](err); ok {
-		problem.WriteStatus(q.w, e.status, res)
-		return
+		status = e.status
 	}
-	problem.Write(q.w, res)
+	if q.caller != nil {
+		call.Caller = cmp.Or(q.caller.Actor.GetActingFor(), q.caller.Actor.GetPrincipal())
+	}
+	problem.WriteFor(q.w, call, status, res)
 }
 
 func resultOf(err error) *boardpb.Result {

@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
 )
 
 // Write answers with a refusal, or with an outcome other than ok.
@@ -17,10 +18,15 @@ func Write(w http.ResponseWriter, r *boardpb.Result) { WriteStatus(w, Status(r),
 
 // WriteStatus is Write with a status that the result alone does not tell.
 func WriteStatus(w http.ResponseWriter, status int, r *boardpb.Result) {
+	WriteFor(w, nextstep.Call{}, status, r)
+}
+
+// WriteFor is WriteStatus with a next step that fits the call.
+func WriteFor(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result) {
 	if ms := r.GetRetryAfterMs(); ms > 0 {
 		w.Header().Set("Retry-After", strconv.FormatInt((ms+999)/1000, 10))
 	}
-	WriteMembers(w, status, members(r))
+	WriteMembers(w, status, members(call, r))
 }
 
 // WriteMembers answers with a problem that does not come from a Result.
@@ -36,20 +42,27 @@ func WriteMembers(w http.ResponseWriter, status int, members jsonform.Object) {
 }
 
 // Object returns the body of a problem, for a stream whose status is sent already.
-func Object(status int, r *boardpb.Result) jsonform.Object { return titled(status, members(r)) }
+func Object(status int, r *boardpb.Result) jsonform.Object {
+	return titled(status, members(nextstep.Call{}, r))
+}
 
 func titled(status int, members jsonform.Object) jsonform.Object {
 	return append(jsonform.Obj("title", http.StatusText(status), "status", status), members...)
 }
 
-func members(r *boardpb.Result) (o jsonform.Object) {
+func members(call nextstep.Call, r *boardpb.Result) (o jsonform.Object) {
 	r = proto.CloneOf(r)
-	r.Hint = hint(r)
+	step := nextstep.Of(call, r)
+	r.Hint = step.HTTP()
+	if r.Code == boardpb.Code_CODE_BAD_REQUEST && (r.Field == "ref" || r.Field == "conflict") { // these messages end in advice
+		r.Message = nextstep.Routes(r.Message)
+	}
 	if r.Field == "duration_ms" { // every request calls it ttl_ms
 		r.Field, r.Message = "ttl_ms", strings.Replace(r.Message, r.Field, "ttl_ms", 1)
 		r.Hint = cmp.Or(r.Hint, "leave it out for the default")
 	}
 	o.AddSet("detail", r.GetMessage())
+	o.Add("next_step", step.Name)
 	return append(o, jsonform.Result(r)...)
 }
 

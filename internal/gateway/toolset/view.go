@@ -2,10 +2,10 @@ package toolset
 
 import (
 	"context"
-	"regexp"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -22,9 +22,6 @@ type viewInput struct {
 	Patterns, Pin []string
 	LimitTokens   float64 `json:"limit_tokens"`
 }
-
-// shellFooter is a constant: the advice for a shell in the last line of a view.
-var shellFooter = regexp.MustCompile(`(\n\(.*)see raftboard list, get, history(.*\n.*)$`)
 
 func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, error) {
 	q := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pin, LimitTokens: uint32(in.LimitTokens), Nonce: nonce()}
@@ -49,5 +46,5 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 	case answer.Text == "":
 		return ok("Others have written nothing here as of rev %d. A view leaves out what was written under your name; to see every key, call bb_list.", read.Rev)
 	}
-	return ok("%s", shellFooter.ReplaceAllString(answer.Text, "${1}call bb_list or bb_read${2}"))
+	return ok("%s", nextstep.ViewAdvice(answer.Text, "call bb_list or bb_read"))
 }

@@ -1,15 +1,38 @@
-package problem
+package nextstep
 
 import (
+	"regexp"
 	"strings"
-
-	boardpb "raftboard/fsm/pb"
 )
 
-// routesOfCommands is a constant: it puts routes in the place of the shell commands that the board's
-// hints name. A command must stand before any shorter one that it begins with. Commands that have
-// no route stay as they are.
+// Routes puts routes in the place of the commands that a node's own texts name. A command that has
+// no route, such as one that adds a node, stays as it is.
+func Routes(text string) string {
+	if !strings.Contains(text, "raftboard ") && !strings.Contains(text, " --") {
+		return text
+	}
+	text = phaseCommand.ReplaceAllString(text, "POST /phases/$2/$1")
+	text = settleCommand.ReplaceAllString(text, "POST /phase-conflicts/$1/settle")
+	text = itemCommand.ReplaceAllString(text, `POST /items/$1 with {"key":"$2"}`)
+	text = claimCommand.ReplaceAllString(text, `POST /claims with {"key":"$1"}`)
+	return routesOfCommands.Replace(text)
+}
+
+// Each pattern is a constant: a command whose argument does not stand at the end of its route.
+var (
+	phaseCommand  = regexp.MustCompile(`raftboard phase (lock|unlock|write|complete|reopen) ([\w.-]+)(?: PATCH)?(?: --\w+ [\w-]+)*`)
+	settleCommand = regexp.MustCompile(`raftboard phase settle ([\w-]*)(?: DATA)?`)
+	itemCommand   = regexp.MustCompile(`raftboard (release|reopen|unpark) ([\w./-]+)(?: --force --reason TEXT)?`)
+	claimCommand  = regexp.MustCompile(`raftboard claim ([\w./-]+)`)
+)
+
+// routesOfCommands is a constant: a command must stand before any shorter one that it begins with.
 var routesOfCommands = strings.NewReplacer(
+	"raftboard set ", "PUT /keys/",
+	"raftboard append ", "POST /append/", " VALUE", "",
+	"raftboard who-read ", "GET /readers?ref=",
+	"raftboard trace of", "GET /trace of",
+	"raftboard trace ", "GET /trace?ref=",
 	"raftboard list", "GET /keys",
 	"raftboard dump", "GET /keys?values",
 	"raftboard history ", "GET /history/",
@@ -17,7 +40,6 @@ var routesOfCommands = strings.NewReplacer(
 	"raftboard schema", "GET /schema",
 	"raftboard txn --help", "GET /openapi.json",
 	"raftboard why ", "GET /why/",
-	"raftboard trace", "GET /trace",
 	"raftboard claims --parked", "GET /claims?state=parked",
 	"raftboard claims", "GET /claims",
 	"raftboard purge '**' --state done", "POST /purge",
@@ -26,10 +48,8 @@ var routesOfCommands = strings.NewReplacer(
 	"raftboard member end NAME", "POST /members/end",
 	"raftboard phase list -o json", "GET /phases",
 	"raftboard phase list", "GET /phases",
-	"raftboard phase lock ", "POST /phases/{phase}/lock for ",
 	"raftboard phase conflicts --decided", "GET /phase-conflicts?decided",
 	"raftboard phase conflicts", "GET /phase-conflicts",
-	"raftboard phase settle ", "POST /phase-conflicts/{conflict}/settle for ",
 	"raftboard phase audit", "GET /phase-audit",
 	"raftboard phase export", "GET /phase-export",
 	"raftboard execution list", "GET /executions",
@@ -53,17 +73,10 @@ var routesOfCommands = strings.NewReplacer(
 	" --cite ", " cites: ", " --at ", " at ",
 )
 
-// hint says the next step in the terms of HTTP.
-func hint(r *boardpb.Result) string {
-	switch {
-	case r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN:
-		return "a write may have been applied: repeat it on any node with the same Idempotency-Key; if it had none, read before you repeat it"
-	case r.Code == boardpb.Code_CODE_REQUEST_ID_REUSED:
-		return "send a new Idempotency-Key with each new request, and the same one only with an exact repeat"
-	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "loop" && r.Hint == "":
-		return "send the header Raftboard-Agent with your name, or name a loop from POST /loops"
-	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Loop != "" && r.Key == "":
-		return "open a new loop with POST /loops"
-	}
-	return routesOfCommands.Replace(r.Hint)
+// viewFooter is a constant: the advice for a shell in the last line of a view.
+var viewFooter = regexp.MustCompile(`(\n\(.*)see raftboard list, get, history(.*\n.*)$`)
+
+// ViewAdvice replaces that advice, and leaves alone what agents wrote.
+func ViewAdvice(view, advice string) string {
+	return viewFooter.ReplaceAllString(view, "${1}"+advice+"${2}")
 }

@@ -1,0 +1,216 @@
+package nextstep
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A rule leads from a refusal to a step.
+type rule struct {
+	after string    // codes and outcomes; "" is any
+	when  condition // optional
+	step  string
+
+	// Without shell or http, the refusal keeps its own hint. That hint is never shown to a model, so
+	// without tool, the next rule that matches supplies the wording.
+	shell, http, tool string
+}
+
+const (
+	again      = "call {tool} again"
+	look       = "call {overview}"
+	waitAWhile = "Wait {seconds} s, then " + again
+	askUser    = "Only your host or an operator can fix this. Tell your user, and once it is fixed, " + again
+	lostLease  = "no_lease stale_lease lease_expired"
+	anyLease   = lostLease + " held done not_ready not_holder limit_leases"
+)
+
+// rules is a constant: the first rule that matches decides the step.
+var rules = []rule{
+	// Conflicts.
+	{after: "conflict forbidden", when: field("once"), step: "leave_it",
+		http: "it is written once, so leave it as it is", tool: "Leave it as it is; to see it, call bb_read"},
+	{after: "conflict", when: field("hook"), step: "retry"},
+	{after: "conflict", when: field("token"), step: "look",
+		shell: "raftboard transcript delta shows what is new to you since", http: "GET /transcript/delta shows what is new to you since"},
+	{after: "conflict", when: func(r refusal) bool { return inTxn(r) || ofFile(r) }, step: "merge"},
+	{after: "conflict", when: verb("phase resolve"), step: "merge", shell: "check what it now holds, and resolve again with --seen {version}"},
+	{after: "conflict", when: ofPhase, step: "merge", shell: "merge with what it now holds, and write again with --read {version}"},
+	{after: "conflict", when: verb("delete"), step: "look", shell: "raftboard history {key} shows its versions; give the newest to --if-version"},
+	{after: "conflict", when: func(r refusal) bool { return r.Version == 0 || r.Field == "deleted" }, step: "create",
+		shell: "it does not exist: leave --if-version out to create it"},
+	{after: "conflict", when: mayOverwrite, step: "merge",
+		shell: "you wrote it yourself: replace it with --if-version {version}, or whatever its version with --if-version '*'"},
+	{after: "conflict", when: verb("bb_write"), step: "merge",
+		tool: "Nothing was written: read {key} with bb_read, merge, and call bb_write with expected_version {version}"},
+	{after: "conflict", step: "merge", shell: "raftboard get {key}, merge, and write again with --if-version {version}",
+		tool: "Nothing was written: " + look + ", merge, and " + again},
+
+	// Files.
+	{after: "not_seen", when: keyPrefix("file:"), step: "view_file",
+		shell: "raftboard files view {id}, and write again with what you find, both with the same --loop (raftboard loop open)",
+		tool:  "Nothing was changed: call mem_view on {id}, then " + again},
+	{after: "not_seen", step: "view_file", tool: "Nothing was changed: call mem_view on each of them, then " + again},
+	{after: "no_match", step: "view_file", tool: "Copy the text exactly as it is now: call mem_view on {id}"},
+	{after: "multiple_matches", step: "correct_input", tool: "Include more of the text around it, and " + again},
+	{after: "fence_tag", step: "correct_input", tool: "Leave out the tag's angle bracket, and " + again},
+	{after: "limit_files", when: func(r refusal) bool { return r.Field != "members" }, step: "make_room",
+		tool: "Write less, or make room: call mem_str_replace or mem_delete"},
+	{after: "not_active", when: func(r refusal) bool { return r.File != nil }, step: "correct_input",
+		tool: "Use a path instead of an id, leave out stay, and " + again},
+
+	// Locks and claims.
+	{after: "held", when: func(r refusal) bool { return r.RetryAfterMs > 0 }, step: "retry",
+		shell: "try again in {seconds} s", http: "try again in {seconds} s", tool: waitAWhile},
+	{after: "held", when: both(ofPhase, heldByCaller), step: "use_own_loop",
+		shell: "you hold it: add --loop {holder_loop}", http: "you hold it: add ?loop={holder_loop}"},
+	{after: "held", when: ofPhase, step: "other_work", shell: "raftboard phase list shows who holds it; try again when the time is up"},
+	{after: "not_ready", when: both(ofPhase, field("pending")), step: "lock_phase",
+		shell: "lock or write it: raftboard phase write {id} PATCH --read 0",
+		http:  "begin it with POST /phases/{id}/lock or POST /phases/{id}/write", tool: "Nobody has begun it. To do so, call phase_lock; to wait for another agent, call phase_read again with wait"},
+	{after: "not_ready", when: both(ofPhase, field("in_progress")), step: "wait",
+		shell: "wait for it: raftboard phase read {id} --wait 60s", http: "wait for it: GET /phases/{id}?wait_ms=60000",
+		tool: "To work on it, call phase_lock; to keep waiting, call phase_read again with wait"},
+	{after: "not_ready", when: func(r refusal) bool { return r.Field == "dependencies" && len(r.Missing) > 0 }, step: "wait",
+		shell: "raftboard phase read {missing} --wait 60s waits until it is completed; then try again",
+		http:  "GET /phases/{missing}?wait_ms=60000 waits until it is completed; then try again"},
+	{after: "not_holder", when: both(ofPhase, heldByCaller), step: "use_own_loop",
+		shell: "you hold it in another loop: add the --loop that raftboard why {key} shows"},
+	{after: lostLease + " not_holder", when: ofPhase, step: "lock_phase",
+		shell: "raftboard phase lock {id} takes its lock again, if it is free", http: "POST /phases/{id}/lock takes its lock again, if it is free"},
+	{after: anyLease, when: ofPhase, step: "look", tool: "To see who has the phase and what it needs, call phase_read; to take it, call phase_lock"},
+	{after: "held not_holder no_lease", when: both(heldByCaller, func(r refusal) bool { return r.HolderLoop != "" }), step: "use_own_loop",
+		shell: "you hold it: add --loop {holder_loop}; to end that claim and begin anew: raftboard claim {key} --takeover",
+		http:  `it is held under your name: add ?loop={holder_loop}, or end that claim with "takeover":true`},
+	{after: "held timeout", when: func(r refusal) bool { return r.Holder != "" }, step: "other_work",
+		shell: "take other work: raftboard claim --next {siblings}; or try again when the time is up",
+		http:  `take other work: POST /claims with {"next":"{siblings}"}; or try again when the time is up`},
+	{after: "not_ready", when: field("parked"), step: "other_work",
+		shell: "take other work; an orchestrator may make it claimable again: raftboard unpark {key}",
+		http:  "take other work; an orchestrator may make it claimable again with POST /items/unpark"},
+	{after: "not_ready", when: field("blocked"), step: "other_work", shell: "raftboard why {key} shows what it needs; --wait 5m waits until that is done"},
+	{after: "done", step: "other_work",
+		shell: "take other work; an orchestrator may make it claimable again: raftboard reopen {key}",
+		http:  "take other work; an orchestrator may make it claimable again with POST /items/reopen"},
+	{after: "not_holder", step: "other_work", shell: "only its holder may do this; raftboard claims {key} shows who that is"},
+	{after: "no_lease", when: func(r refusal) bool { return r.YourGeneration == 0 }, step: "claim",
+		shell: "add the --loop of your claim, which raftboard claims {key} shows; if you have none: raftboard claim {key}",
+		tool:  "New work needs a new key. To get a generation for this item, call bb_claim with key {key}"},
+	{after: "no_lease", step: "claim", shell: "raftboard why {key} shows its state; unless it is done: raftboard claim {key}"},
+	{after: "lease_expired", step: "claim", shell: "raftboard claim {key} takes it again, with the next generation",
+		http: `POST /claims with {"key":"{key}"} takes it again, with the next generation`, tool: "To take it again, call bb_claim with key {key}"},
+	{after: "stale_lease", step: "save_partial_work",
+		shell: "stop this work; what you found can be kept: raftboard append YOUR_KEY VALUE --for-claim {key} --for-claim-gen {generation}",
+		tool:  "Stop this work. To keep what you found, call bb_append on a key of your own with for_claim {key} and generation {generation}"},
+	{after: "limit_leases", step: "make_room", tool: "Finish or release an item first: call bb_finish"},
+	{after: anyLease, step: "other_work", tool: "To take other work, call bb_claim with next"},
+	{after: "escalated", step: "other_work", tool: "A supervisor decides. To find other work, " + look},
+
+	// Waits.
+	{after: "timeout", when: func(r refusal) bool { return r.Next > 0 && r.File == nil }, step: "retry", shell: "raftboard claim --next {key} --after {next}"},
+	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Parked > 0 }, step: "ask_operator",
+		tool: "Tell your user: parked items, and those that need them, wait until somebody unparks them. To see why, call bb_claims with status parked"},
+	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Blocked == 0 }, step: "stop",
+		shell: "no work is left, so you can stop; --wait 5m waits for new items",
+		http:  "no work is left, so you can stop; wait_ms waits for new items", tool: "No work is left, so you can stop. To check, " + look},
+	{after: "timeout pending cancelled", step: "wait", tool: "To keep waiting, " + again},
+
+	// What is not there.
+	{after: "not_found", when: ofLoop, step: "open_loop", http: "open a new loop with POST /loops",
+		shell: "raftboard loop open opens a loop; raftboard claims shows those that hold something; to do without one, unset RAFTBOARD_LOOP"},
+	{after: "not_found", when: ofBoard, step: "choose_board", shell: "raftboard board list", http: "GET /v1/boards lists the boards", tool: askUser},
+	{after: "not_found", when: fieldPrefix("node "), step: "look", shell: "raftboard node list"},
+	{after: "not_found", when: ofPhase, step: "look", shell: "raftboard phase list shows those there are"},
+	{after: "not_found", when: func(r refusal) bool { return ofFile(r) && strings.Contains(r.Key, "@") }, step: "look",
+		shell: "raftboard files view {id} shows the newest version"},
+	{after: "not_found", when: ofFile, step: "look", shell: "raftboard files view lists the files there are", http: "GET /files lists the files there are"},
+	{after: "not_found", when: keyPrefix("msg:"), step: "look",
+		shell: "raftboard transcript show has the numbers of the messages, --desk those of another desk", http: "GET /transcript has the numbers of the messages"},
+	{after: "not_found", when: keyPrefix("lease:"), step: "look", shell: "raftboard claims shows who holds what", http: "GET /claims shows who holds what"},
+	{after: "wrong_state", when: func(r refusal) bool { return ofPlainKey(r) && r.Field != "full" && r.Field != "stored" }, step: "look",
+		shell: "raftboard why {key} shows its state"},
+	{after: "compacted", when: verb("watch"), step: "look", shell: "--from snapshot shows what is there now, and then every change"},
+	{after: "not_found wrong_state compacted reset limit_schema not_initialized watermark_regression present_set_overflow digest_regressed",
+		step: "look", tool: "To see what is there now, " + look},
+
+	// Keys that the board does not take.
+	{after: "undeclared_namespace", when: func(r refusal) bool { return ofPlainKey(r) && !strings.Contains(r.Key, "/") }, step: "choose_key",
+		shell: "raftboard schema shows the namespaces; what is below {key} is {one_level}"},
+	{after: "undeclared_namespace", when: func(r refusal) bool { return strings.Count(r.Key, "/") > 1 }, step: "choose_key",
+		shell: "raftboard schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all",
+		http:  "GET /schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all",
+		tool:  "Choose a key that this board allows, where * is one level and ** is all; to see those in use, call bb_list"},
+	{after: "undeclared_namespace", step: "choose_key", shell: "raftboard schema shows the namespaces",
+		tool: "Choose a key that this board allows; to see those in use, call bb_list"},
+	{after: "wrong_mode", when: func(r refusal) bool { return r.Field == "without files" && strings.HasPrefix(r.Verb, "mem_") }, step: "choose_key",
+		tool: "Use keys instead: call bb_list"},
+	{after: "wrong_mode", when: fieldPrefix("without "), step: "ask_operator",
+		shell: "raftboard board settings shows what the board is without; whoever operates it may change that",
+		tool:  "Tell your user. Until an operator turns it on, do not call {tool}"},
+	{after: "wrong_mode", when: both(field("append"), verb("set", "bb_write")), step: "choose_key",
+		shell: "this key takes items: raftboard append {key} VALUE", tool: "To add an item, call bb_append"},
+	{after: "wrong_mode", when: both(field("shared", "single", "once"), verb("append", "bb_append")), step: "choose_key",
+		shell: "this key holds one value: raftboard set {key} VALUE", tool: "Get its version with bb_read, then call bb_write"},
+	{after: "wrong_mode", step: "choose_key", shell: "raftboard schema shows what each namespace takes: append, set, or post and claim",
+		tool: "Choose another key; to see those in use, " + look},
+	{after: "exists is_directory path_conflict", step: "choose_key", tool: "Choose another name; to see those in use, " + look},
+
+	// Permissions and loops.
+	{after: "forbidden", when: both(field("owner"), ofPhase), step: "lock_phase", tool: "Only its owner completes it. To become the owner, call phase_lock"},
+	{after: "forbidden", when: field("owner"), step: "choose_key",
+		shell: "write below your own name instead of {holder}; raftboard token whoami shows it", tool: "Put your own name in the key, and " + again},
+	{after: "forbidden", when: field("hook"), step: "correct_input", tool: "Change what you write to follow them, and " + again},
+	{after: "forbidden", when: field("loop"), step: "open_loop", shell: "leave --loop out, or unset RAFTBOARD_LOOP; raftboard loop open opens one of your own"},
+	{after: "forbidden", step: "leave_it", tool: "Trying again cannot help. Leave it to somebody who may; to find other work, " + look},
+	{after: "loop_ended", step: "open_loop",
+		shell: "unset RAFTBOARD_LOOP, leave --loop out, and repeat the command; to go on working: raftboard loop open, and claim again",
+		tool:  "Nothing was done, and the claims of that loop have ended. To see what is there now, " + look},
+	{after: "bad_request", when: func(r refusal) bool { return r.Field == "loop" && r.Hint == "" }, step: "open_loop",
+		shell: "add --loop with the id that raftboard loop open prints", http: "send the header Raftboard-Agent with your name, or name a loop from POST /loops"},
+
+	// Input. The node names the fields of its protocol, and a person needs the flags.
+	badFlag(field("if_version"), "--if-version N names the version you read; raftboard get KEY -o json shows it"),
+	badFlag(field("duration_ms"), "a lease lasts at most 24h, and at least 1ms; leave its duration out for the default"),
+	badFlag(field("ttl_ms"), "a loop may be silent for at most 24h: --ttl"),
+	badFlag(field("retry_after_ms"), "--retry-after 0s to 24h"),
+	badFlag(field("version_read"), "--read N names the version you read; raftboard phase list shows it"),
+	badFlag(both(field("value", "result"), func(r refusal) bool { return r.Hint != "" }), `plain text is a JSON string: '"text"', or text with --text`),
+	badFlag(field("at_rev"), "--at-rev N is a rev up to the newest, for keys, views, phases and the transcript; without it you read what is there now"),
+	badFlag(both(field("from_rev"), verb("watch")), "--from takes a rev that the board has reached; --from now begins with the next event"),
+	badFlag(field("from_rev", "to_rev"), "--from-rev is at most --to-rev, and that at most the newest rev, which it is when left out"),
+	badFlag(field("after_rev"), "--after takes the rev of an earlier answer; without it the wait continues from what this loop was shown"),
+	badFlag(field("for_claim"), "--for-claim takes an item that --loop has claimed; without that loop, add --for-claim-gen"),
+	badFlag(both(field("generation"), ofPhase), "--gen takes the generation of your lock; raftboard why {key} shows it"),
+	badFlag(field("generation"), "--gen takes the generation that claim printed; raftboard claims shows it"),
+	badFlag(both(field("gen"), verb("set", "append")), "leave --gen out; to save this as work on an item that you claimed, add --for-claim ITEM"),
+	{after: "bad_request", when: field("gen"), step: "correct_input", shell: "leave the generation out", tool: "Leave out the generation, and " + again},
+	{after: "bad_encoding", when: verb("set", "append", "post", "complete"), step: "correct_input",
+		shell: "a value is one JSON document; --text stores plain text as a JSON string"},
+	{after: "bad_request bad_encoding namespace_overlap digest_empty", step: "correct_input", tool: "Correct the input, and " + again},
+	{after: "bad_path", when: fieldPrefix("watch/"), step: "correct_input",
+		shell: "files are below /shared_memory; of other things the kind is named: 'kv:facts/*', lease:claims/a, phase:ID, desk:NAME"},
+	{after: "bad_key bad_path", step: "correct_input", tool: "Use parts of A-Z a-z 0-9 . _ - joined by / (for a file, up to 8 after /shared_memory/), and " + again},
+	{after: "too_large", when: func(r refusal) bool { return r.Outcome == boardpb.Outcome_OUTCOME_OK }, step: "check_outcome",
+		tool: "It was done, and only the answer is too large. To check, " + look},
+	{after: "too_large limit_txn limit_cites limit_namespaces digest_too_large", step: "correct_input", tool: "Shorten or split the input, and " + again},
+	{after: "request_id_reused", step: "correct_input", http: "send a new Idempotency-Key with each new request, and the same one only with an exact repeat"},
+
+	// The cluster.
+	{after: "unavailable", when: field("tls"), step: "ask_operator", tool: askUser},
+	{when: func(r refusal) bool { return r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }, step: "check_outcome",
+		shell: "it may have been done: look before you repeat it; raftboard status shows how the cluster is",
+		http:  "a write may have been applied: repeat it on any node with the same Idempotency-Key; if it had none, read before you repeat it",
+		tool:  "It may have been done. Before you repeat it, " + look},
+	{after: "unavailable", step: "retry", shell: "nothing was done, so it is safe to repeat; raftboard status shows how the cluster is", tool: waitAWhile},
+	{after: "limit_idempotency_keys", step: "retry", tool: waitAWhile,
+		shell: "wait, or let the cluster reach feature level 2 (raftboard status shows it), where the command line's keys do not pile up"},
+	{after: "rate_limited read_timeout slow_reader limit_in_flight limit_requests limit_waits limit_loops", step: "retry", tool: waitAWhile},
+	{after: "stopping", step: "stop", tool: "Stop writing and report to your user. To read what is there, " + look},
+	{after: "limit_board_bytes limit_boards too_many_conversations", step: "make_room"},
+	{step: "ask_operator", tool: askUser},
+}
+
+func badFlag(when condition, shell string) rule {
+	return rule{after: "bad_request", when: when, step: "correct_input", shell: shell}
+}
