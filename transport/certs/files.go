@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -113,7 +114,7 @@ func (f *Files) understand(cert, key, ca []byte) (*set, error) {
 	}
 	s.cert = &pair
 	if f.node { // the others have the same bundle, and would refuse it
-		if err := s.verify(chain, x509.ExtKeyUsageServerAuth); err != nil {
+		if err := s.verifyNode(chain); err != nil {
 			return nil, fmt.Errorf("%s is no node's certificate by %s: %w", f.paths.Cert, f.paths.CA, err)
 		}
 	}
@@ -171,6 +172,16 @@ func (s *set) verify(chain []*x509.Certificate, uses ...x509.ExtKeyUsage) error 
 	return err
 }
 
+// verifyNode checks that a chain is a node's. Verify alone takes a certificate that names no usage as good for all,
+// and that is how openssl issues one for a client unless it is told otherwise.
+func (s *set) verifyNode(chain []*x509.Certificate) error {
+	if !slices.Contains(chain[0].ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
+		return errors.New("the certificate has an incompatible key usage, without serverAuth; issue a node's certificate with " +
+			"`raftboard cert issue --name NAME --host HOST`, or with extendedKeyUsage=serverAuth,clientAuth in openssl")
+	}
+	return s.verify(chain, x509.ExtKeyUsageServerAuth)
+}
+
 // Expires is when the certificate in use ends; zero without one.
 func (f *Files) Expires() time.Time {
 	if s := f.current.Load(); s.cert != nil {
@@ -183,7 +194,7 @@ func (f *Files) Expires() time.Time {
 // will refuse it.
 func (f *Files) Names(host string) error {
 	if s := f.current.Load(); s.cert != nil {
-		return s.cert.Leaf.VerifyHostname(host)
+		return s.cert.Leaf.VerifyHostname(withoutZone(host))
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func (c *client) ClientHandshake(ctx context.Context, authority string, raw net.
 	if config.ServerName != "" {
 		authority = config.ServerName
 	}
-	conn, info, err := credentials.NewTLS(forGRPC(config)).ClientHandshake(ctx, authority, Look(raw, true, false))
+	conn, info, err := credentials.NewTLS(forGRPC(config)).ClientHandshake(ctx, withoutZone(authority), Look(raw, true, false))
 	if err != nil {
 		if tells(err) {
 			c.failed(err)
