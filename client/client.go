@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"raftboard/internal/inprocess"
+	"raftboard/internal/platform"
 )
 
 // featureLevel is the highest feature level whose records this client knows. Every call states it,
@@ -112,6 +113,7 @@ type Client struct {
 	keeper     *keeper
 	lanes      *lanes
 	phaseWaits turn // has maxPhaseWaits places
+	sleptSince func(time.Time) time.Duration
 
 	mu     sync.Mutex
 	closed bool
@@ -155,7 +157,7 @@ func Dial(cfg Config) (*Client, error) {
 }
 
 func newClient(cfg Config) *Client {
-	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits)}
+	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits), sleptSince: platform.SleptSince}
 	base, cancel := context.WithCancel(context.Background())
 	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", featureLevel)
 	if cfg.As != "" {

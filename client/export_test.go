@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -37,3 +38,6 @@ func (c *Client) DoBare(ctx context.Context, cmd *boardpb.Command) error {
 
 // Remedy is the step that the error of a call names for a cause.
 func Remedy(cause error) string { return remedy(cause) }
+
+// SetSleptSince replaces the clock that tells how long the machine was suspended.
+func (c *Client) SetSleptSince(slept func(time.Time) time.Duration) { c.sleptSince = slept }

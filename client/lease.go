@@ -98,6 +98,9 @@ func (l *Lease) Ended() Ended {
 func (l *Lease) Deadline() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if slept := l.loop.c.sleptSince(l.deadline); slept > 0 {
+		return time.Now().Add(time.Until(l.deadline) - slept)
+	}
 	return l.deadline
 }
 
@@ -250,7 +253,7 @@ func (l *Loop) grant(work context.Context, seq uint64, g grant, sentAt time.Time
 	}
 	lease.ctx, lease.cancel = context.WithCancelCause(work)
 	lease.mu.Lock() // nobody may end it before it is complete
-	lease.timer = time.AfterFunc(time.Until(lease.deadline), lease.expire)
+	lease.timer = time.AfterFunc(min(time.Until(lease.deadline), wakeCheck), lease.expire)
 	lease.stopFollow = context.AfterFunc(work, lease.LetGo)
 	l.b.add(lease)
 	l.mu.Lock()
@@ -286,16 +289,23 @@ func (l *Lease) until(deadline time.Time) {
 		return
 	}
 	l.deadline = deadline
-	l.timer.Reset(time.Until(deadline))
+	l.timer.Reset(min(time.Until(deadline), wakeCheck))
 }
+
+// wakeCheck is how soon a lease notices that the machine was suspended. Timers stand still meanwhile.
+const wakeCheck = time.Second
 
 // expire is the lease's own clock: it needs no server.
 func (l *Lease) expire() {
 	l.mu.Lock()
-	left := time.Until(l.deadline)
+	slept := l.loop.c.sleptSince(l.deadline)
+	left := time.Until(l.deadline) - slept
 	if l.stage == leaseLive && left > 0 {
-		l.timer.Reset(left)
+		l.timer.Reset(min(left, wakeCheck))
 		l.mu.Unlock()
+		if slept > 0 {
+			l.loop.c.keeper.hurry(l.loop)
+		}
 		return
 	}
 	l.mu.Unlock()
