@@ -22,7 +22,7 @@ func ConvertLog(path, kind string) (entries uint64, err error) {
 	if logFileName(kind) == "" {
 		return 0, &DirError{Dir: path, What: fmt.Sprintf("log store %q is not known", kind), Hint: "use " + BoltLog + " or " + WALLog}
 	}
-	if _, err := os.Stat(filepath.Join(path, versionFile)); err != nil { // OpenDir would make one
+	if _, err := os.Stat(filepath.Join(path, versionFile)); err != nil && !errors.Is(err, os.ErrPermission) { // OpenDir would make one
 		return 0, &DirError{Dir: path, What: "it is not a raftboard data directory: " + err.Error(), Cause: err, Hint: "give the node's --data-dir"}
 	}
 	d, err := OpenDir(path, Want{})
@@ -44,6 +44,9 @@ func (d *Dir) convertLog(kind string, moment func()) (entries uint64, err error)
 		if entries, err = d.copyLog(id.LogStore, place(id.LogStore), kind, place(kind), moment); err != nil {
 			return 0, err
 		}
+	}
+	if err := d.restoreOwner(); err != nil { // before the copy counts
+		return 0, err
 	}
 	if err := d.setLogStore(kind); err != nil {
 		return 0, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"runtime"
 	"strconv"
 	"sync"
@@ -78,6 +79,9 @@ func storeError(dir string, err error) error {
 	if errors.Is(err, errDamaged) || errors.Is(err, wal.ErrDamaged) {
 		e.Hint = "the other nodes hold what was acknowledged; run `raftboard node remove` for this node against a healthy one, " +
 			"move this directory aside, and start again with an empty one and --join: the node comes back as a new member"
+	}
+	if errors.Is(err, fs.ErrPermission) {
+		e.Hint = permissionHint(dir)
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		e.What = "the volume is full: " + err.Error()

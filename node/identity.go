@@ -29,6 +29,7 @@ const (
 	lockFile       = "LOCK"
 	raftDirName    = "raft"
 	stableFileName = "stable.db"
+	lostAndFound   = "lost+found" // mkfs leaves it at the top of a new volume
 )
 
 // Identity is who a data directory belongs to. It is written once and then only completed.
@@ -85,6 +86,9 @@ func OpenDir(path string, want Want) (*Dir, error) {
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, storeError(path, err)
+	}
+	if err := checkAccess(path); err != nil {
+		return nil, err
 	}
 	lock, err := lockDir(path)
 	if err != nil {
@@ -150,7 +154,7 @@ func (d *Dir) create(want Want) error {
 	}
 	for _, e := range entries {
 		// An identity without a version is a first start that was cut short.
-		if n := e.Name(); n != lockFile && n != identityFile && !strings.HasSuffix(n, ".tmp") {
+		if n := e.Name(); n != lockFile && n != identityFile && n != lostAndFound && !strings.HasSuffix(n, ".tmp") {
 			return &DirError{Dir: d.path,
 				What: fmt.Sprintf("it has no %s but holds %q: it is not a raftboard data directory", versionFile, n),
 				Hint: fmt.Sprintf("give an empty directory with --data-dir, or, if it is one, write the missing file again: "+
@@ -216,6 +220,16 @@ func (id Identity) Timing() Timing {
 	return Timing{Heartbeat: ms(id.HeartbeatMs), Election: ms(id.ElectionMs), Lease: ms(id.LeaseMs)}
 }
 
+// StoredName is the name of the node that a data directory belongs to. It is "" if the directory is new, or has a
+// fault that OpenDir will report.
+func StoredName(path string) string {
+	var id Identity
+	if raw, err := os.ReadFile(filepath.Join(path, identityFile)); err != nil || json.Unmarshal(raw, &id) != nil {
+		return ""
+	}
+	return id.NodeName
+}
+
 // Path is where the directory is.
 func (d *Dir) Path() string { return d.path }
 
@@ -260,7 +274,7 @@ func (d *Dir) markState() error {
 }
 
 // Close gives the directory up.
-func (d *Dir) Close() error { return d.lock.Close() }
+func (d *Dir) Close() error { return errors.Join(d.restoreOwner(), d.lock.Close()) }
 
 func (d *Dir) save() error {
 	d.mu.Lock()
@@ -284,15 +298,18 @@ func (d *Dir) write(name string, content []byte) error {
 	return nil
 }
 
-// ReplaceFile puts content at path so that a crash leaves the old file or the new one.
+// ReplaceFile puts content at path so that a crash leaves the old file or the new one. Owner and mode stay.
 func ReplaceFile(path string, content []byte) error {
 	tmp := path + ".tmp"
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) { // another user may have left it
+		return err
+	}
+	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+	if err = errors.Join(err, platform.Inherit(f, path), f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	if err := os.Rename(tmp, path); err != nil {

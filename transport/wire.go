@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -45,7 +47,11 @@ func openWire(cfg *Config) (*wire, error) {
 		return w, nil
 	}
 	var err error
-	if w.files, err = certs.OpenNode(cfg.TLS); err != nil {
+	if w.files, err = certs.OpenNode(cfg.TLS); errors.Is(err, fs.ErrPermission) {
+		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
+			Hint: fmt.Sprintf("the node's user must be able to read the files and enter their directory; run as root: chown %d %q %q %q",
+				os.Geteuid(), cfg.TLS.Cert, cfg.TLS.Key, cfg.TLS.CA)}
+	} else if err != nil {
 		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
 			Hint: "raftboard cert show FILE says what a certificate is good for, raftboard cert issue makes one"}
 	}

@@ -12,10 +12,12 @@ import (
 	"fmt"
 	"io/fs"
 	"math/big"
-	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
+
+	"raftboard/internal/platform"
 )
 
 const (
@@ -103,8 +105,8 @@ func (a *Authority) Issue(r Request) (Pair, error) {
 		template.NotAfter = a.cert.NotAfter
 	}
 	for _, host := range r.Hosts {
-		if ip := net.ParseIP(host); ip != nil {
-			template.IPAddresses = append(template.IPAddresses, ip)
+		if ip, err := netip.ParseAddr(host); err == nil {
+			template.IPAddresses = append(template.IPAddresses, ip.AsSlice())
 		} else {
 			template.DNSNames = append(template.DNSNames, host)
 		}
@@ -144,7 +146,8 @@ func sign(template *x509.Certificate, by *Authority) (p Pair, err error) {
 const AuthorityName = "ca"
 
 // Write puts a pair into dir as NAME.crt and NAME.key, which only the owner may read. Files that
-// exist are an error (fs.ErrExist) unless they may be replaced; then each is replaced as a whole.
+// exist are an error (fs.ErrExist) unless they may be replaced; then each is replaced as a whole,
+// and keeps its owner and mode.
 func (p Pair) Write(dir, name string, replace bool) (Paths, error) {
 	at := Paths{Cert: filepath.Join(dir, name+".crt"), Key: filepath.Join(dir, name+".key")}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -173,7 +176,14 @@ func write(path string, text []byte, mode fs.FileMode, replace bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(text)
+	if replace {
+		err = platform.Inherit(f, path)
+	} else {
+		err = platform.GiveToDirectoryOwner(filepath.Dir(path), filepath.Base(path))
+	}
+	if err == nil {
+		_, err = f.Write(text)
+	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil || !replace {
 		return err
 	}

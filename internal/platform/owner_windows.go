@@ -1,0 +1,8 @@
+package platform
+
+import "os"
+
+// On Windows a new file inherits the access rules of its directory by itself.
+
+func Inherit(*os.File, string) error            { return nil }
+func GiveToDirectoryOwner(string, string) error { return nil }

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"raftboard/internal/platform"
+)
+
+// checkAccess finds files that this user may not use. Later they would be taken for damaged, and a snapshot would
+// even be passed over. Other errors are left to the code that reads the file.
+func checkAccess(dir string) error {
+	for _, name := range []string{versionFile, identityFile, intentFile, raftDirName} {
+		err := filepath.WalkDir(filepath.Join(dir, name), func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Name() == lostAndFound {
+				return fs.SkipDir
+			}
+			if err == nil && entry.Type().IsRegular() {
+				err = tryOpen(path)
+			}
+			if errors.Is(err, fs.ErrPermission) {
+				return storeError(dir, err)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func tryOpen(path string) error {
+	mode := os.O_RDONLY
+	if ext := filepath.Ext(path); ext == ".db" || ext == ".wal" { // the others are replaced, never changed
+		mode = os.O_RDWR
+	}
+	f, err := os.OpenFile(path, mode, 0)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+func permissionHint(dir string) string {
+	return fmt.Sprintf("no data is damaged; run this as the node's user, or give it another --data-dir; "+
+		"if this is the node's user, run as root: chown -R %d:%d %q", os.Geteuid(), os.Getegid(), dir)
+}
+
+// restoreOwner lets the node's user start again after root has worked on its directory.
+func (d *Dir) restoreOwner() error {
+	for _, name := range []string{lockFile, raftDirName} { // ReplaceFile looks after the other files
+		if err := platform.GiveToDirectoryOwner(d.path, name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return storeError(d.path, err)
+		}
+	}
+	return nil
+}
