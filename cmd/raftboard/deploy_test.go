@@ -75,6 +75,9 @@ func TestEveryValueOfTheEnvironmentFileIsAccepted(t *testing.T) {
 			if err := f.Value.Set(value); err != nil {
 				t.Errorf("%s=%s: %v", name, value, err)
 			}
+			if kind := f.Value.Type(); (kind == "duration" || kind == "uint64") && f.Value.String() != f.DefValue {
+				t.Errorf("%s=%s, but the default is %s", name, value, f.DefValue)
+			}
 		}
 	}
 }
@@ -83,6 +86,9 @@ func TestTheUnitNotifiesAndIsHardened(t *testing.T) {
 	text, err := os.ReadFile("../../deploy/systemd/raftboard.service")
 	if err != nil {
 		t.Fatal(err)
+	}
+	if strings.Contains(string(text), "\nProcSubset=") {
+		t.Error("ProcSubset hides the listen backlog and the boot time from the node")
 	}
 	for _, line := range []string{"Type=notify", "StateDirectory=raftboard", "ProtectSystem=strict", "NoNewPrivileges=yes",
 		"LimitNOFILE=65536", "Restart=on-failure", "TimeoutStopSec=60"} {

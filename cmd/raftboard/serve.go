@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,12 +70,8 @@ func (a *app) serveCommand() *cobra.Command {
 }
 
 func (f *serveFlags) declare(fs *pflag.FlagSet) {
-	host, err := os.Hostname()
-	if err != nil {
-		host = ""
-	}
 	cfg := &f.cfg
-	fs.StringVar(&cfg.Name, "node-name", host, "of this node; it stays with the data directory")
+	fs.StringVar(&cfg.Name, "node-name", "", "of this node; empty: as the data directory has it, the host's name in a new one")
 	fs.StringVar(&cfg.DataDir, "data-dir", "/var/lib/raftboard", "where the node keeps its log and snapshots")
 	fs.StringVar(&cfg.LogStore, "log-store", "", "how the log is kept: wal or boltdb; empty: as the data directory has it, wal in a new one")
 	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients and nodes connect")
@@ -152,6 +149,10 @@ func (f *serveFlags) finish() error {
 	}
 	if f.minFree < 1 || f.minFree > 1<<30 || f.cfg.StoreTimeout == 0 {
 		return exitcode.Usagef("--min-free-mib 64 --store-timeout 20s", "--min-free-mib is from 1 to %d, and --store-timeout is not 0", 1<<30)
+	}
+	if f.cfg.Name == "" {
+		host, _ := os.Hostname() // without one, Validate asks for --node-name
+		f.cfg.Name = cmp.Or(node.StoredName(f.cfg.DataDir), strings.ToLower(host))
 	}
 	f.cfg.MinFree = f.minFree << 20
 	f.cfg.Version = version()
@@ -239,15 +240,16 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if cfg.Metrics, err = processMetrics(); err != nil {
 		return err
 	}
-	usual := collectRarely()
+	sd := newNotifier()
+	usual, started := collectRarely(), sd.extendStart()
 	s, err := transport.Start(ctx, cfg)
 	usual()
+	started()
 	if err != nil {
 		return startError(err)
 	}
 	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", cfg.TLS.Cert != "",
 		"version", cfg.Version, "http", s.HTTPAddr())
-	sd := newNotifier()
 	sd.say("READY=1", "STATUS=serving on "+s.GRPCAddr())
 	signals.of(s)
 	if up != nil {

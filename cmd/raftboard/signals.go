@@ -30,6 +30,8 @@ type signalWatch struct {
 func watchSignals(logger hclog.Logger) *signalWatch {
 	w := &signalWatch{ch: make(chan os.Signal, 4), done: make(chan struct{})}
 	signal.Notify(w.ch, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, platform.SIGUSR1)
+	// Ctrl-C ends the tee in `serve 2>&1 | tee log`, and the hand-over must go on. Hooks would inherit signal.Ignore.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	go w.run(logger) // ends with stop
 	return w
 }

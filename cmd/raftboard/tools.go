@@ -126,9 +126,6 @@ func reference(root *cobra.Command) string {
 	return b.String()
 }
 
-// hostDefault is a default that differs from machine to machine.
-const hostDefault = "node-name"
-
 func flagList(fs *pflag.FlagSet) string {
 	var b strings.Builder
 	fs.VisitAll(func(f *pflag.Flag) {
@@ -140,10 +137,7 @@ func flagList(fs *pflag.FlagSet) string {
 			fmt.Fprintf(&b, ", `-%s`", f.Shorthand)
 		}
 		fmt.Fprintf(&b, " (%s", f.Value.Type())
-		switch {
-		case f.Name == hostDefault:
-			b.WriteString(", default: the host's name")
-		case f.DefValue != "" && f.DefValue != "[]" && f.DefValue != "false" && f.DefValue != "0":
+		if f.DefValue != "" && f.DefValue != "[]" && f.DefValue != "false" && f.DefValue != "0" {
 			fmt.Fprintf(&b, ", default `%s`", strings.Trim(f.DefValue, "[]"))
 		}
 		if v := variableOf(f); v != "" {

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"bufio"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestANodeAsksForTimeToStartAndOutlivesTheReaderOfItsLog(t *testing.T) {
+	t.Parallel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir, err := os.MkdirTemp("", "notify") // t.TempDir is too long for a socket
+	check(err)
+	defer func() { check(os.RemoveAll(dir)) }()
+	systemd, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(dir, "socket")})
+	check(err)
+	defer func() { check(systemd.Close()) }()
+	check(systemd.SetDeadline(time.Now().Add(time.Minute)))
+
+	self, err := os.Executable()
+	check(err)
+	cmd := exec.CommandContext(t.Context(), self, "serve", "--auth", "off", "--data-dir", t.TempDir(), "--node-name", "n1",
+		"--grpc-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0", "--admin-addr", "")
+	cmd.Args[0], cmd.Env = "raftboard", append(os.Environ(), "NOTIFY_SOCKET="+systemd.LocalAddr().String())
+	log, err := cmd.StderrPipe()
+	check(err)
+	check(cmd.Start())
+	said, err := bufio.NewReader(systemd).ReadString('\n')
+	check(err)
+	if !strings.HasPrefix(said, "EXTEND_TIMEOUT_USEC=") || !strings.HasSuffix(said, "READY=1\n") {
+		t.Errorf("systemd heard %q", said)
+	}
+	check(log.Close())
+	check(cmd.Process.Signal(syscall.SIGTERM))
+	check(cmd.Wait())
+}
+
+func TestALongStartKeepsAskingForTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, systemd := net.Pipe()
+		started := (&notifier{conn: node}).extendStart()
+		defer started()
+		for began := time.Now(); time.Since(began) < time.Hour; {
+			asked := time.Now()
+			if _, err := systemd.Read(make([]byte, 100)); err != nil || time.Since(asked) >= startExtension {
+				t.Fatalf("systemd waited for %v: %v", time.Since(asked), err)
+			}
+		}
+	})
+}
