@@ -55,3 +55,20 @@ conda_tools() {
   fi
   PATH=$prefix/bin:$PATH
 }
+
+# npm_tools NAME installs the locked packages of tools/NAME once, sets $node_modules and puts their programs on PATH.
+npm_tools() {
+  local packages
+  packages=$cache/$1-$(cksum <"tools/$1/package-lock.json" | cut -d' ' -f1)
+  mkdir -p "$packages"
+  (
+    flock 9
+    [ ! -e "$packages/.complete" ] || exit 0
+    cp "tools/$1"/package*.json "$packages"
+    cd "$packages"
+    npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+    touch .complete
+  ) 9>"$packages.lock"
+  node_modules=$packages/node_modules
+  PATH=$node_modules/.bin:$PATH
+}

@@ -5,17 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
 python_tools
-
-packages=$cache/mcp-clients-$(cksum <tools/mcp-clients/package-lock.json | cut -d' ' -f1)
-mkdir -p "$packages"
-(
-  flock 9
-  [ ! -e "$packages/.complete" ] || exit 0
-  cp tools/mcp-clients/package*.json "$packages"
-  cd "$packages"
-  npm ci --ignore-scripts --no-audit --no-fund --loglevel error
-  touch .complete
-) 9>"$packages.lock"
+npm_tools mcp-clients
 
 work=$(mktemp -d)
 node_pid=
@@ -27,8 +17,7 @@ unset "${!RAFTBOARD_@}"
 # Node looks for packages beside the script, and they must stay out of the repository.
 cp tools/mcp-clients/* "$work"
 cd "$work"
-ln -s "$packages/node_modules" .
-PATH=$work/node_modules/.bin:$PATH
+ln -s "$node_modules" .
 tsc --noEmit --strict --skipLibCheck --module nodenext --types node ./*.ts
 
 touch node.log
