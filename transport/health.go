@@ -129,7 +129,12 @@ func (l *looks) within(most time.Duration, look func()) error {
 
 // now is what /metrics shows besides what was counted.
 func (s *service) now() metrics.Now {
+	var caExpires time.Time
+	if s.wire.files != nil {
+		caExpires = s.wire.files.AuthorityExpires()
+	}
 	return metrics.Now{
+		Ready: s.ready() == nil, CAExpires: caExpires,
 		Node: s.node.Load(), Sessions: s.sessions.inside.Load(), Watchers: s.watching(),
 		Refused:  s.turnedAway(),
 		LogBytes: dirBytes(filepath.Join(s.dataDir, "raft")), CertExpires: s.wire.expires(),

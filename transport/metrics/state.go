@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"runtime"
 	"time"
 
@@ -19,6 +20,8 @@ type Now struct {
 	LogBytes           uint64
 	CertExpires        time.Time              // of the own certificate; zero without TLS
 	NameOf             func(id string) string // of a node
+	Ready              bool                   // what /readyz answers
+	CAExpires          time.Time              // of the authority behind the own certificate; zero without TLS
 }
 
 // boardLabels is how many boards have series of their own; further ones are added up.
@@ -67,32 +70,55 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	if !now.CertExpires.IsZero() {
 		o.gauge("raftboard_tls_cert_expiry_timestamp_seconds", "When this node's certificate ends.", float64(now.CertExpires.Unix()))
 	}
+	if !now.CAExpires.IsZero() {
+		o.gauge("raftboard_tls_ca_expiry_timestamp_seconds", "When the authority behind this node's certificate expires.", float64(now.CAExpires.Unix()))
+	}
+	o.gauge("raftboard_ready", "1 while /readyz answers 200.", oneIf(now.Ready))
 	if now.Node == nil {
 		return
+	}
+	if free, required, ok := now.Node.Space(); ok {
+		o.gauge("raftboard_disk_free_bytes", "Free space on the volume of the data directory.", float64(free))
+		o.gauge("raftboard_disk_required_bytes", "The free space below which this node refuses writes.", float64(required))
 	}
 	o.raft(now.Node.Status(), now.NameOf)
 	view := now.Node.View()
 	var rest totals
+	var fullest float64
 	for i, name := range view.BoardNames() {
 		t := totalsOf(view.Board(name))
+		fullest = max(fullest, t.fullness)
 		if i >= boardLabels {
 			rest.add(t)
 			continue
 		}
 		o.gauge("raftboard_rev", "Commits of a board.", float64(view.Board(name).Rev()), "board", name)
 		o.board(name, t)
+		o.boardCounters(name, t)
 	}
+	o.gauge("raftboard_fullest_board_ratio", "The largest share of max_board_bytes that an open board uses.", fullest)
 	if len(view.BoardNames()) > boardLabels {
 		o.board(otherBoards, rest)
 	}
 }
 
-func (o out) raft(s node.Status, nameOf func(string) string) {
-	leads := 0.0
-	if s.Role == "leader" {
-		leads = 1
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
 	}
-	o.gauge("raftboard_raft_is_leader", "1 on the node that leads.", leads)
+	return 0
+}
+
+func (o out) raft(s node.Status, nameOf func(string) string) {
+	o.gauge("raftboard_raft_voters", "Members that have a vote.", float64(len(s.Voters)))
+	if s.Role == "leader" {
+		reachable := 0.0
+		for _, id := range s.Voters {
+			reachable += oneIf(id == s.ID || s.Contacts[id].Alive)
+		}
+		o.gauge("raftboard_raft_voters_reachable", "Voters that answer the leader, including itself; on the leader only.", reachable)
+	}
+	o.gauge("raftboard_raft_is_leader", "1 on the node that leads.", oneIf(s.Role == "leader"))
 	o.gauge("raftboard_raft_term", "The term this node knows of.", float64(s.Term))
 	o.gauge("raftboard_raft_commit_index", "Entries known as committed.", float64(s.Commit))
 	o.gauge("raftboard_raft_applied_index", "Entries whose effect can be read here.", float64(s.Applied))
@@ -114,6 +140,7 @@ type totals struct {
 	keys, bytes, loops                         uint64
 	free, held, delayed, blocked, parked, done uint64
 	expired, rejected, crossReads, conflict    uint64
+	fullness                                   float64
 }
 
 func totalsOf(b *fsmstate.Board) totals {
@@ -121,6 +148,9 @@ func totalsOf(b *fsmstate.Board) totals {
 	c := head.GetCounters()
 	t := totals{keys: head.GetKeys(), bytes: head.GetLiveBytes(), expired: c.GetExpiries(), rejected: c.GetFenceRejections(),
 		crossReads: c.GetCrossReads(), conflict: c.GetConflicts()}
+	if head.GetClosedRev() == 0 {
+		t.fullness = float64(t.bytes) / float64(cmp.Or(head.GetSettings().GetMaxBoardBytes(), fsmstate.DefaultBoardBytes))
+	}
 	for _, n := range b.Counts() {
 		t.free, t.held, t.delayed = t.free+n.GetReady(), t.held+n.GetHeld(), t.delayed+n.GetDelayed()
 		t.blocked, t.parked, t.done = t.blocked+n.GetBlocked(), t.parked+n.GetParked(), t.done+n.GetDone()
@@ -137,8 +167,7 @@ func totalsOf(b *fsmstate.Board) totals {
 func (t *totals) add(b totals) {
 	t.keys, t.bytes, t.loops = t.keys+b.keys, t.bytes+b.bytes, t.loops+b.loops
 	t.free, t.held, t.delayed, t.parked, t.done = t.free+b.free, t.held+b.held, t.delayed+b.delayed, t.parked+b.parked, t.done+b.done
-	t.blocked, t.expired, t.rejected = t.blocked+b.blocked, t.expired+b.expired, t.rejected+b.rejected
-	t.crossReads, t.conflict = t.crossReads+b.crossReads, t.conflict+b.conflict
+	t.blocked += b.blocked
 }
 
 func (o out) board(name string, t totals) {
@@ -151,6 +180,10 @@ func (o out) board(name string, t totals) {
 	}{{"free", t.free}, {"held", t.held}, {"delayed", t.delayed}, {"blocked", t.blocked}, {"parked", t.parked}, {"done", t.done}} {
 		o.gauge("raftboard_claims", "Work items by state.", float64(c.n), "board", name, "state", c.state)
 	}
+}
+
+// boardCounters is for single boards only. A sum falls when a board leaves it, which rate() reads as a reset.
+func (o out) boardCounters(name string, t totals) {
 	o.counter("raftboard_claims_expired_total", "Leases that ran out.", t.expired, "board", name)
 	o.counter("raftboard_lease_rejections_total", "Writes refused because their lease was over.", t.rejected, "board", name)
 	o.counter("raftboard_conflicts_total", "Writes that named an older version than there was.", t.conflict, "board", name)
