@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/tokenfile"
 )
 
 // tokens is where the token of a client comes from. A file is read for each new stream and each call
@@ -23,11 +22,10 @@ func (t tokens) current() (string, error) {
 	if t.file == "" {
 		return t.text, nil
 	}
-	data, err := os.ReadFile(t.file)
+	text, err := tokenfile.Read(t.file)
 	if err != nil {
-		return "", fmt.Errorf("the token file cannot be read: %w", err)
+		return "", err
 	}
-	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
 	if text == "" { // a shell empties it before the command runs that writes the next token
 		return "", fmt.Errorf("the token file %s is empty", t.file)
 	}

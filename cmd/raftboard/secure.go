@@ -4,11 +4,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/tokenfile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 )
@@ -71,11 +71,10 @@ func (g *globals) checkToken() error {
 		}
 		return nil
 	}
-	data, err := os.ReadFile(g.tokenFile)
+	text, err := tokenfile.Read(g.tokenFile)
 	if err != nil {
-		return exitcode.Usagef("--token-file my.token", "the token file cannot be read: %v", err)
+		return exitcode.Usagef("--token-file my.token", "%v", err)
 	}
-	text := strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))
 	if text == "" {
 		return exitcode.Usagef("raftboard token create NAME > "+g.tokenFile, "the token file %s is empty", g.tokenFile)
 	}

@@ -1,0 +1,22 @@
+package tokenfile
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+)
+
+// Read returns the file's text without a byte order mark and surrounding white space.
+func Read(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	// A container rarely runs as the user who created the file. Windows has no uid.
+	if errors.Is(err, fs.ErrPermission) && os.Geteuid() >= 0 {
+		err = fmt.Errorf("%w; let uid %d read it (in Kubernetes, set fsGroup)", err, os.Geteuid())
+	}
+	if err != nil {
+		return "", fmt.Errorf("the token file cannot be read: %w", err)
+	}
+	return strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff")), nil
+}
