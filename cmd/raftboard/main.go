@@ -27,8 +27,7 @@ func main() { os.Exit(realMain()) }
 func realMain() int {
 	lateTimers()
 	if len(os.Args) == 2 && os.Args[1] == job.GuardArg {
-		job.RunGuard(os.Stdin)
-		return exitcode.OK
+		return guardMain()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) }) // a second signal ends a command at once
@@ -38,6 +37,8 @@ func realMain() int {
 
 // run executes one command line. What went wrong has been said on stderr when it returns.
 func run(ctx context.Context, args []string) error {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
 	a := newApp()
 	root := a.root()
 	if len(args) > 0 && args[0] == "help" { // as many programs have it
@@ -45,6 +46,7 @@ func run(ctx context.Context, args []string) error {
 	}
 	prepare := root.PersistentPreRunE
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		endOnHangup(cmd, end)
 		if err := prepare(cmd, args); err != nil {
 			return err
 		}

@@ -63,10 +63,8 @@ func (a *app) mcpCommand() *cobra.Command {
 			if a.stdinTerminal {
 				a.warn("waiting for MCP messages; to connect an agent, run: raftboard mcp config --help")
 			}
-			// Neither a closed terminal nor a dead host may end the process before it has given its leases back.
+			// A dead host must not end the process before it has given its leases back.
 			signal.Ignore(syscall.SIGPIPE)
-			ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP)
-			defer stop()
 			return mcp.Bridge{Client: cfg, Board: a.g.board, Agent: o.agent, Toolsets: o.toolsets, Version: version()}.Serve(ctx, a.stdin, a.stdout)
 		}})
 	o.declare(c.Flags())

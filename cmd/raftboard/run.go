@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,8 +41,8 @@ func (a *app) runCommand() *cobra.Command {
 			"failed; the exit code is the child's. Lost lease: SIGTERM to its process group, SIGKILL after 10 s, nothing is completed,\n" +
 			"exit 4; so too for a revoked token, which shows when the lease is next renewed. Held or done: exit 4. Nothing to\n" +
 			"claim: exit 124. With --wait it waits for its turn. What --next claimed and failed is claimed again after 1 s, then 2 s and\n" +
-			"so on, up to 5 min. A run that is killed with SIGKILL leaves its child working; once the lease has expired that can\n" +
-			"complete nothing. RAFTBOARD_ATTEMPT counts the attempts. RAFTBOARD_NEEDS_FILE names a file with a line for each item that\n" +
+			"so on, up to 5 min. If run is interrupted or killed, or its terminal is closed, the child is stopped and the item\n" +
+			"is given back. RAFTBOARD_ATTEMPT counts the attempts. RAFTBOARD_NEEDS_FILE names a file with a line for each item that\n" +
 			"this one needed: its key, a tab, and the reference of its result.",
 		examples: [2]string{`raftboard run --claim claims/build --ttl 1m -- make all`,
 			`raftboard run --next 'claims/*' --wait 10m --result out.json -- ./worker.sh`},
@@ -73,6 +75,13 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	if err != nil {
 		return err
 	}
+	guard, stopGuard, err := a.startGuard()
+	if err != nil {
+		return err
+	}
+	defer stopGuard()
+	// A closed stderr must not end the work. Unlike Ignore, Notify is not inherited by the child.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	c := &claimant{a: a, b: b, flags: f.claimFlags, keys: []string{f.claim}, ttl: loopTTL(f.ttl)}
 	defer c.close(ctx)
 	// The lease belongs to the child's life, not to ours: it stays renewed while the child winds up.
@@ -86,16 +95,17 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	if err != nil {
 		return err
 	}
+	guard.WatchLoop(c.loop.ID())
 	lease := c.loop.Held(r.GetKey(), r.GetGeneration())
 	if lease == nil {
 		return fmt.Errorf("the lease of %s was over before the command could start", r.GetKey())
 	}
 	a.warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.loop.ID())
-	return a.child(ctx, f, lease, argv)
+	return a.child(ctx, f, lease, guard, argv)
 }
 
 // child runs the command and settles the lease by how it ended.
-func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, argv []string) error {
+func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	if !a.stdinTerminal { // a process group in the background may not read a terminal
@@ -111,11 +121,14 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, argv 
 	if err != nil {
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.settle(f, lease, "the command did not start"))
 	}
+	forget := guard.Watch(cmd.Process.Pid)
 	running, stop := context.WithCancel(lease.Context())
 	defer stop()
 	defer context.AfterFunc(ctx, stop)()
 	var exit *job.ExitError
-	switch err := job.Wait(running, group); {
+	err = job.Wait(running, group)
+	forget()
+	switch {
 	case err == nil:
 		return a.settle(f, lease, "")
 	case errors.As(err, &exit):
@@ -145,10 +158,15 @@ func (a *app) childEnv(lease *client.Lease) (env []string, cleanUp func(), err e
 		}
 		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
 	}
-	return append(append(os.Environ(), a.g.secureEnv()...), "RAFTBOARD_LOOP="+lease.Loop().ID(), "RAFTBOARD_KEY="+lease.Key(),
+	return append(a.connectionEnv(), "RAFTBOARD_LOOP="+lease.Loop().ID(), "RAFTBOARD_KEY="+lease.Key(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", lease.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", lease.Attempt()),
-		"RAFTBOARD_NEEDS_FILE="+needs, "RAFTBOARD_BOARD="+a.g.board, "RAFTBOARD_AS="+a.g.as,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.endpoints, ",")), cleanUp, nil // or the child's commands would reach another cluster
+		"RAFTBOARD_NEEDS_FILE="+needs), cleanUp, nil
+}
+
+// connectionEnv lets another raftboard process reach the same board under the same name.
+func (a *app) connectionEnv() []string {
+	return append(append(os.Environ(), a.g.secureEnv()...), "RAFTBOARD_BOARD="+a.g.board, "RAFTBOARD_AS="+a.g.as,
+		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.endpoints, ","))
 }
 
 func writeNeeds(needs []*boardpb.Need) (path string, err error) {

@@ -74,7 +74,7 @@ func (a *app) workerCommand() *cobra.Command {
 	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit when no item is left that can succeed")
 	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0, "park an item after this many attempts; 0: never (default: the namespace's max_attempts, or 3)")
 	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "the pause before a failed item is tried again (default: 1s, doubling up to 5m)")
-	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "the lease, which is renewed; a killed worker's items return after this time")
+	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "the lease, which is renewed; a crashed machine's items return after this time")
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
 	return c
 }
@@ -96,15 +96,12 @@ func attemptsFor(pattern string, settings *boardpb.BoardSettings) uint32 {
 }
 
 func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, runner *job.Runner) error {
-	var err error
-	if runner.Guard, err = job.StartGuard(); err != nil {
-		return fmt.Errorf("starting the process that guards the commands: %w", err)
+	guard, stopGuard, err := a.startGuard()
+	if err != nil {
+		return err
 	}
-	defer func() {
-		if err := runner.Guard.Close(); err != nil {
-			a.warn("warning: the process that guards the commands ended early: %v", err)
-		}
-	}()
+	defer stopGuard()
+	runner.Guard = guard
 	display := &workDisplay{a: a}
 	aborted, stopSignals := watchWorkerSignals(display.say)
 	defer stopSignals()
@@ -112,6 +109,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, waiterTTL), shortestLoop), Label: "work"}
 
 	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
+		guard.WatchLoop(lease.Loop().ID())
 		result, err := a.workOn(itemCtx, lease, runner, display)
 		if errors.Is(err, job.ErrNotStarted) || signalledWithUs(ctx, err) {
 			err = fmt.Errorf("%w: %w", client.ErrStopWork, err)

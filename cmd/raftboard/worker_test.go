@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -129,7 +130,7 @@ func TestWorkLeavesNoProcessBehind(t *testing.T) {
 		path := c.fifo()
 		alive, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		c.check(err)
-		worker := c.start("work", "claims/*", "--", "sh", "-c", `read -r item; exec 3>"$0"; sleep 120 & echo "attempt $RAFTBOARD_ATTEMPT" >&2; wait`, path)
+		worker := c.start("work", "claims/*", "--ttl", "1h", "--", "sh", "-c", `read -r item; exec 3>"$0"; sleep 120 & echo "attempt $RAFTBOARD_ATTEMPT" >&2; wait`, path)
 		worker.says("] attempt 1")
 		c.signalGroup(worker, s)
 		if s != syscall.SIGKILL {
@@ -145,6 +146,53 @@ func TestWorkLeavesNoProcessBehind(t *testing.T) {
 		}
 		c.check(alive.Close())
 	}
+	c.run("claim", "claims/a", "--wait", "1m") // long before the killed worker's lease would end
+}
+
+func TestHoweverRunOrWorkEndsTheChildStopsAndTheItemIsFree(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	const obedient, stubborn = `echo began >&2; exec sleep 120`, `trap 'echo ignoring >&2' TERM; echo began >&2; for n in $(seq 120); do sleep 1; done`
+	// Children inherit the default action of a handled signal, even if this test runs under nohup.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	for i, ending := range []struct {
+		command, script string
+		first, second   syscall.Signal
+	}{
+		{"run --claim", obedient, syscall.SIGHUP, 0},
+		{"work", obedient, syscall.SIGHUP, 0},
+		{"run --claim", stubborn, syscall.SIGINT, syscall.SIGINT},
+		{"run --claim", stubborn, syscall.SIGINT, syscall.SIGKILL},
+	} {
+		key, path := fmt.Sprint("claims/", i), c.fifo()
+		c.run("post", key, "1")
+		alive, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+		c.check(err)
+		process := c.start(append(strings.Fields(ending.command), key, "--ttl", "1h", "--", "sh", "-c", `exec 3>"$0"; `+ending.script, path)...)
+		process.says("began")
+		c.signalGroup(process, ending.first)
+		if ending.second == 0 {
+			c.endsWith(130, process)
+		} else {
+			process.says("ignoring")
+			c.check(pause(t.Context(), 2*sameSignal))
+			c.signalGroup(process, ending.second)
+		}
+		c.check(alive.SetReadDeadline(time.Now().Add(time.Minute)))
+		if _, err := io.ReadAll(alive); err != nil {
+			t.Errorf("%+v: the child lives on: %v", ending, err)
+		}
+		c.check(alive.Close())
+		c.run("claim", key, "--wait", "1m")
+	}
+}
+
+func TestRunGoesOnUnderNohup(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	c.endsWith(0, begin(t, []string{"RAFTBOARD_ENDPOINTS=" + c.endpoints},
+		exec.Command("nohup", "raftboard", "run", "--claim", "claims/a", "--", "sh", "-c", "kill -HUP $PPID; raftboard claims")))
+	c.prints("claims/a", "watch", "--from", "1", "--kinds", "complete", "--count", "1")
 }
 
 func TestWorkPassesOnMorePrerequisitesThanAVariableHolds(t *testing.T) {

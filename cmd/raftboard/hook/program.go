@@ -3,6 +3,7 @@ package hook
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +11,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"raftboard/internal/platform"
@@ -32,17 +35,20 @@ type question struct {
 	CallID    string           `json:"call_id,omitempty"`
 	Operation string           `json:"operation"`
 	Texts     []transport.Text `json:"texts"`
+	ID        uint64           `json:"id"`
 }
 
 // answer is what a program writes. Another name is an error, or a slip would let everything pass.
 type answer struct {
-	Reject string `json:"reject"` // why; "": it may be done
+	Reject *string `json:"reject"` // the reason, which may be empty; nil accepts
+	ID     *uint64 `json:"id"`     // of the question; optional
 }
 
 // Program is a rule. Its methods may be called at once.
 type Program struct {
-	path string
-	free chan *process // a place for each; nil: not started
+	path  string
+	free  chan *process // a place for each; nil: not started
+	asked atomic.Uint64
 }
 
 // Open starts a program, so that one that cannot run is known at once.
@@ -71,24 +77,28 @@ func (p *Program) Close() {
 // BeforeWrite is a transport.Hooks.BeforeWrite.
 func (p *Program) BeforeWrite(ctx context.Context, e *transport.Exchange) (rejection string, err error) {
 	a, err := p.ask(ctx, "before_write", e)
-	return a.Reject, err
+	if a.Reject == nil {
+		return "", err
+	}
+	return cmp.Or(strings.TrimSpace(*a.Reject), "the hook rejected this write without giving a reason"), err
 }
 
 // AfterRead is a transport.Hooks.AfterRead.
 func (p *Program) AfterRead(ctx context.Context, e *transport.Exchange) error {
 	a, err := p.ask(ctx, "after_read", e)
-	if err == nil && a.Reject != "" {
+	if err == nil && a.Reject != nil && *a.Reject != "" {
 		err = errors.New("it rejects what was read, which cannot be taken back")
 	}
 	return err
 }
 
 func (p *Program) ask(ctx context.Context, hook string, e *transport.Exchange) (a answer, err error) {
+	id := p.asked.Add(1)
 	var line bytes.Buffer
 	to := json.NewEncoder(&line)
 	to.SetEscapeHTML(false) // a program may look for its words in the line as it is
 	if err := to.Encode(question{Hook: hook, Board: e.Board, Actor: e.Actor.GetPrincipal(), ActingFor: e.Actor.GetActingFor(),
-		Loop: e.Loop, CallID: e.CallID, Operation: e.Operation, Texts: e.Texts}); err != nil {
+		Loop: e.Loop, CallID: e.CallID, Operation: e.Operation, Texts: e.Texts, ID: id}); err != nil {
 		return a, err
 	}
 	var one *process
@@ -99,7 +109,7 @@ func (p *Program) ask(ctx context.Context, hook string, e *transport.Exchange) (
 	}
 	defer func() { p.free <- one }()
 	if one != nil {
-		if a, err = one.ask(ctx, line.Bytes()); err == nil {
+		if a, err = one.ask(ctx, id, line.Bytes()); err == nil {
 			return a, nil
 		}
 		one.end() // perhaps it had ended after its last answer
@@ -111,7 +121,7 @@ func (p *Program) ask(ctx context.Context, hook string, e *transport.Exchange) (
 	if one, err = start(p.path); err != nil {
 		return a, err
 	}
-	if a, err = one.ask(ctx, line.Bytes()); err != nil {
+	if a, err = one.ask(ctx, id, line.Bytes()); err != nil {
 		one.end()
 		one = nil
 		err = fmt.Errorf("%s: %w", p.path, err)
@@ -127,6 +137,9 @@ type process struct {
 	out    io.ReadCloser
 	lines  *bufio.Reader
 	killed sync.Once
+
+	answered bool // at least once
+	echoesID bool // so every later answer needs the id too
 }
 
 func start(path string) (*process, error) {
@@ -144,12 +157,12 @@ func start(path string) (*process, error) {
 	return p, err
 }
 
-func (p *process) ask(ctx context.Context, line []byte) (a answer, err error) {
+func (p *process) ask(ctx context.Context, id uint64, line []byte) (a answer, err error) {
 	if p.saidMore() {
 		return a, errTwoAnswers
 	}
 	stop := context.AfterFunc(ctx, p.kill)
-	_, err = p.in.Write(line)
+	err = p.send(line)
 	var said []byte
 	if err == nil {
 		said, err = p.lines.ReadSlice('\n')
@@ -164,15 +177,50 @@ func (p *process) ask(ctx context.Context, line []byte) (a answer, err error) {
 	case err != nil:
 		return a, err
 	}
-	from := json.NewDecoder(bytes.NewReader(said))
+	switch a, err = parseAnswer(said); {
+	case err != nil:
+		return answer{}, fmt.Errorf(`%.100q is no answer such as {} or {"reject":"why"}: %w`, said, err)
+	case p.lines.Buffered() > 0:
+		return answer{}, errTwoAnswers
+	case a.ID == nil && p.echoesID, a.ID != nil && *a.ID != id:
+		return answer{}, fmt.Errorf("%.100q does not answer the question with id %d", said, id)
+	}
+	p.answered, p.echoesID = true, a.ID != nil
+	return a, nil
+}
+
+func parseAnswer(line []byte) (answer, error) {
+	var a *answer
+	from := json.NewDecoder(bytes.NewReader(line))
 	from.DisallowUnknownFields()
 	if err := from.Decode(&a); err != nil {
-		return answer{}, fmt.Errorf(`%.100q is no answer such as {} or {"reject":"why"}: %w`, said, err)
+		return answer{}, err
 	}
-	if p.lines.Buffered() > 0 {
-		return answer{}, errTwoAnswers
+	if a == nil || !json.Valid(line) {
+		return answer{}, errors.New("the line must hold exactly one object")
 	}
-	return a, nil
+	return *a, nil
+}
+
+// send writes a question. Without ids, a late line about the previous question would pass for the answer.
+// So the program first gets all but the closing brace. Once it has read that, it has finished with the
+// previous question, and whatever it has printed since is a surplus line.
+func (p *process) send(line []byte) error {
+	if p.answered && !p.echoesID {
+		end := len(line) - len("}\n")
+		if _, err := p.in.Write(line[:end]); err != nil {
+			return err
+		}
+		if err := platform.AwaitDrained(p.in.(syscall.Conn)); err != nil {
+			return err
+		}
+		if p.saidMore() {
+			return errTwoAnswers
+		}
+		line = line[end:]
+	}
+	_, err := p.in.Write(line)
+	return err
 }
 
 var errTwoAnswers = errors.New("it gave more than one line as its answer")

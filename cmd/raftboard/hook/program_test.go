@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -69,6 +70,9 @@ func TestWhatIsNoAnswerIsAnError(t *testing.T) {
 		"read -r line; echo fine":         "is no answer",
 		`read -r line; echo '{"deny":1}'`: "is no answer",
 		`read -r line; printf '{}\n{}\n'`: "more than one line",
+		"read -r line; echo null":         "exactly one object",
+		`read -r line; echo '{} {}'`:      "exactly one object",
+		`read -r line; echo '{"id":9}'`:   "does not answer the question with id 1",
 		"exec 0<&-; exec sleep 60":        "", // whichever way it does not listen
 		"read -r line; yes | tr -d '\\n'": "buffer full",
 	} {
@@ -130,5 +134,30 @@ func TestAProgramThatHangsIsEndedInTimeWithWhatItStarted(t *testing.T) {
 	}
 	if _, err := io.ReadAll(open); err != nil || time.Since(began) > 30*time.Second {
 		t.Errorf("it ended after %v: %v", time.Since(began), err)
+	}
+}
+
+func TestARejectionNeedsNoReason(t *testing.T) {
+	for answer, rejects := range map[string]bool{`{"reject":""}`: true, `{"reject":" "}`: true, `{"reject":null}`: false} {
+		got, err := program(t, "read -r line; echo '"+answer+"'").BeforeWrite(t.Context(), write("x"))
+		if err != nil || strings.Contains(got, "without giving a reason") != rejects {
+			t.Errorf("%s: %q, %v", answer, got, err)
+		}
+	}
+}
+
+// The second line comes after the next question was sent, and would let a password through.
+func TestALateLineAcceptsNoOtherWrite(t *testing.T) {
+	scripts := map[string]string{"with ids": `read -r line; echo "{\"reject\":\"no\",\"id\":${line##*:}"; read -r line; echo '{}'`}
+	if runtime.GOOS == "linux" {
+		scripts["without ids"] = `while read -r line; do echo '{"reject":"no"}'; sleep 0.3; echo '{}'; sleep 0.1; done`
+	}
+	for name, script := range scripts {
+		p := program(t, script)
+		for n := range 5 { // the fifth question returns to the first process
+			if got, err := p.BeforeWrite(t.Context(), write("hunter2")); got == "" && err == nil {
+				t.Errorf("%s: write %d was accepted", name, n)
+			}
+		}
 	}
 }

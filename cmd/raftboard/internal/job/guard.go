@@ -2,13 +2,14 @@ package job
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"raftboard/internal/platform"
@@ -17,7 +18,7 @@ import (
 // GuardArg is the only argument of a guard process. A program that gets it must call RunGuard.
 const GuardArg = "__guard"
 
-// Guard is a process that kills the running commands when this process dies. The kernel's
+// Guard is a process that kills the running commands and frees their items when this process dies. The kernel's
 // parent-death signal is not enough: it exists only on Linux, and it would end a shell script but not
 // the program that the script waits for.
 type Guard struct {
@@ -25,14 +26,14 @@ type Guard struct {
 	pipe io.WriteCloser
 }
 
-// StartGuard starts this program again as a guard.
-func StartGuard() (*Guard, error) {
+// StartGuard starts this program again as a guard. The environment tells it how to reach the board.
+func StartGuard(env []string) (*Guard, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	cmd := exec.Command(self, GuardArg)
-	cmd.Args[0] = os.Args[0]
+	cmd.Args[0], cmd.Env = os.Args[0], env
 	cmd.SysProcAttr = platform.OwnSession() // it must survive a kill of our process group
 	pipe, err := cmd.StdinPipe()
 	if err != nil {
@@ -44,24 +45,37 @@ func StartGuard() (*Guard, error) {
 	return &Guard{cmd: cmd, pipe: pipe}, nil
 }
 
-// watch registers a process group until the returned function is called.
-func (g *Guard) watch(group int) (forget func()) {
+// Watch registers a process group until the returned function is called.
+func (g *Guard) Watch(group int) (forget func()) {
 	// Short writes to a pipe are atomic. They fail only if somebody killed the guard, which Close reports.
 	_, _ = fmt.Fprintln(g.pipe, group)
 	return func() { _, _ = fmt.Fprintln(g.pipe, -group) }
 }
 
-// Close ends the guard.
-func (g *Guard) Close() error { return errors.Join(g.pipe.Close(), g.cmd.Wait()) }
+// WatchLoop registers a loop that holds items for this process.
+func (g *Guard) WatchLoop(id string) { _, _ = fmt.Fprintln(g.pipe, loopPrefix+id) }
+
+const loopPrefix = "loop "
+
+// Close ends the guard without letting it act. It returns an error if the guard had ended before.
+func (g *Guard) Close() error {
+	_, err := fmt.Fprintln(g.pipe)
+	_, _ = g.cmd.Process.Kill(), g.cmd.Wait()
+	return err
+}
 
 // RunGuard is the guard process. A line N registers process group N, and a line -N forgets it. The
 // kernel closes the input when the worker dies, and the groups that are still registered are killed.
-func RunGuard(input io.Reader) {
+// It returns the registered loops, the newest first, for the caller to close.
+func RunGuard(input io.Reader) (loops []string) {
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // a service manager sends these to every process
 	groups := map[int]bool{}
 	for lines := bufio.NewScanner(input); lines.Scan(); {
 		switch n, err := strconv.ParseInt(lines.Text(), 10, 32); {
 		case err != nil:
+			if id, isLoop := strings.CutPrefix(lines.Text(), loopPrefix); isLoop && !slices.Contains(loops, id) {
+				loops = slices.Insert(loops, 0, id)
+			}
 		case n > 1: // kill(2) reads 0 and -1 as far more than one command
 			groups[int(n)] = true
 		default:
@@ -71,4 +85,5 @@ func RunGuard(input io.Reader) {
 	for group := range groups {
 		platform.KillOrphanedGroup(group)
 	}
+	return loops
 }

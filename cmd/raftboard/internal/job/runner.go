@@ -74,7 +74,7 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	if err != nil {
 		return notStarted(err)
 	}
-	defer r.Guard.watch(cmd.Process.Pid)()
+	defer r.Guard.Watch(cmd.Process.Pid)()
 	defer group.Kill()
 	go func() { // A command need not read its input. Wait closes the pipe, which ends this write.
 		_, _ = stdin.Write(input)

@@ -15,9 +15,11 @@ import (
 func Mistake(text string, at int) (what, fix string, line int) {
 	before, rest := strings.TrimRight(text[:at], " \t\r\n"), text[at:]
 	starts := func(pattern string) bool { return regexp.MustCompile(`^(?:` + pattern + `)`).MatchString(rest) }
-	switch {
+	switch fence := strings.Index(text, "\n```json"); {
 	case MarkedEncoding(text) != nil:
 		what, fix = "a byte order mark", "a value is stored byte for byte, so save it as UTF-8 without a byte order mark (BOM)"
+	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON
+		what, fix, at = "a Markdown code fence", "keep only the JSON between the fence lines", fence+1
 	case !looksLikeJSON(text) && !starts(`(NaN|Infinity)\s*$`):
 	case starts("```|~~~"):
 		what, fix = "a Markdown code fence", "remove the fence lines around the JSON"
@@ -40,6 +42,9 @@ func Mistake(text string, at int) (what, fix string, line int) {
 // looksLikeJSON tells a broken object or array, perhaps behind a fence or comments, from prose such as
 // "[draft] notes".
 func looksLikeJSON(text string) bool {
+	if regexp.MustCompile(`^\[[^"\[\]{\n]*\] +\pL`).MatchString(text) {
+		return false
+	}
 	const preamble = "(?:\\s|(?:```|~~~|//|#).*\n|/\\*(?s:.*?)\\*/)*"
 	return regexp.MustCompile(`^` + preamble + `(?:\{|\[\s*(?:[^\pL\s]|$|NaN|Infinity|None|null|[Tt]rue|[Ff]alse)|` + "```json)").MatchString(text)
 }
