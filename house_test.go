@@ -282,6 +282,14 @@ func isSentinel(e ast.Expr) bool {
 	return ok && sel.Sel.Name == "New" && len(call.Args) == 1
 }
 
+func TestNobodyResetsTheBackoffOfAConnection(t *testing.T) {
+	for _, s := range sources(t) {
+		if !s.test && strings.Contains(s.text, ".ResetConnectBackoff(") {
+			t.Errorf("%s: ResetConnectBackoff reads a map without its lock; replace the connection, as peerLinks.again does", s.path)
+		}
+	}
+}
+
 func TestNothingIsLeftOpen(t *testing.T) {
 	open := regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|X` + `XX)\b`)
 	for _, s := range sources(t) {

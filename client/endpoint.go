@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,7 +72,7 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 		e.dialed, e.barred = err, barred
 		e.mu.Unlock()
 	}
-	conn, err := grpc.NewClient("passthrough:///"+addr,
+	conn, err := grpc.NewClient("passthrough:///"+url.PathEscape(addr), // an IPv6 zone has a %
 		grpc.WithTransportCredentials(certs.Client(c.cfg.TLS, func(err error) { failed(err, true) })),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			nc, err := c.cfg.Dialer(ctx, addr)

@@ -37,7 +37,7 @@ type Config struct {
 	HTTPHosts []string // host names that it answers to besides its addresses and those of its certificate
 	Gateway   func(inprocess.Node) inprocess.Gateway
 
-	AdvertiseGRPC string // what others are told; "" is the address listened on
+	AdvertiseGRPC string // what others are told; "" is the host of GRPCAddr with the port listened on
 	AdvertiseRaft string
 
 	Join            []string // gRPC addresses of other nodes: host:port, or dns:///name:port
@@ -162,13 +162,18 @@ func (c *Config) Validate() error {
 	if err := c.validateHTTP(); err != nil {
 		return err
 	}
-	return c.validateAddresses()
+	if err := c.validateAddresses(); err != nil {
+		return err
+	}
+	return c.validateAdvertised()
 }
 
 func (c *Config) validateTiming() error {
 	t := c.Timing
 	if t.Lease <= 0 || t.Lease > t.Heartbeat || t.Heartbeat > t.Election {
-		return &ConfigError{Setting: "timing", Hint: "the default is 1s, 1s and 500ms; every node must have the same",
+		usual := node.DefaultTiming()
+		return &ConfigError{Setting: "timing",
+			Hint:    fmt.Sprintf("the default is %v, %v and %v; every node must have the same", usual.Lease, usual.Heartbeat, usual.Election),
 			Problem: fmt.Sprintf("lease %v <= heartbeat %v <= election %v does not hold", t.Lease, t.Heartbeat, t.Election)}
 	}
 	return nil

@@ -61,6 +61,7 @@ func (s *Server) serveHTTP() {
 	p := &httpPort{service: s.service, cancel: cancel, hosts: slices.Clone(s.cfg.HTTPHosts)}
 	for _, addr := range []string{s.cfg.HTTPAddr, s.cfg.GRPCAddr, s.cfg.AdvertiseGRPC} {
 		if host, _, _ := net.SplitHostPort(addr); host != "" {
+			host, _, _ = strings.Cut(host, "%") // a Host header leaves out an IPv6 zone
 			p.hosts = append(p.hosts, host)
 		}
 	}
@@ -83,7 +84,7 @@ func (s *Server) serveHTTP() {
 	s.http = p
 	s.serving.Go(func() {
 		if err := serve(s.httpListener); !errors.Is(err, http.ErrServerClosed) {
-			s.cfg.Logger.Error("the HTTP port stopped", "error", err, "hint", "restart the node")
+			s.portFailed("http-addr", err)
 		}
 	})
 }

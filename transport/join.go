@@ -139,12 +139,12 @@ func (e *enlistment) step(ctx context.Context) (waits string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if founder {
-		return e.found(ctx, in)
-	}
 	answers, rival := e.round(ctx)
 	if rival != "" {
 		return "", e.rivalError(rival)
+	}
+	if founder {
+		return e.found(ctx, in, answers)
 	}
 	for _, a := range answers {
 		if a.hello.ClusterId != "" {
@@ -172,7 +172,7 @@ func (e *enlistment) step(ctx context.Context) (waits string, err error) {
 	if err := e.dir.AcceptIntent(in); err != nil {
 		return "", err
 	}
-	return e.found(ctx, in)
+	return e.found(ctx, in, answers)
 }
 
 // agreed answers the founding members if exactly the expected number of fresh nodes report
@@ -200,28 +200,17 @@ func (e *enlistment) agreed() (members []*boardpb.Node, waits string) {
 }
 
 // found asks every member to accept the intent, and enlists this node when all have.
-func (e *enlistment) found(ctx context.Context, in node.Intent) (waits string, err error) {
+func (e *enlistment) found(ctx context.Context, in node.Intent, answers []helloAnswer) (waits string, err error) {
 	request := &wirepb.IntentRequest{ClusterId: in.ClusterID, ClusterName: in.ClusterName, Members: in.Nodes()}
-	for _, m := range in.Members {
-		if m.ID == e.self.Id {
+	for _, m := range request.Members {
+		if m.Id == e.self.Id {
 			continue
 		}
-		peer, err := e.peer(m.GRPCAddr)
-		if err != nil {
-			return "", err
+		m = e.current(m, answers)
+		if err := e.offerIntent(ctx, m, request); err != nil {
+			return fmt.Sprintf("%s at %s has not accepted the new cluster: %s", m.Name, m.GrpcAddr, clip(status.Convert(err).Message(), 512)), nil
 		}
-		call, cancel := context.WithTimeout(ctx, helloTimeout)
-		answer, err := peer.Intent(call, request)
-		cancel()
-		if err != nil {
-			return fmt.Sprintf("%s has not accepted the new cluster: %v", m.Name, status.Convert(err).Message()), nil
-		}
-		if !answer.Accepted {
-			return fmt.Sprintf("%s does not accept the new cluster: %s", m.Name, clip(answer.Why, 256)), nil
-		}
-	}
-	for _, n := range in.Nodes() {
-		e.book.learn(n)
+		e.book.learn(m)
 	}
 	if err := e.dir.SetCluster(in.ClusterID, in.ClusterName); err != nil {
 		return "", err
@@ -229,6 +218,44 @@ func (e *enlistment) found(ctx context.Context, in node.Intent) (waits string, e
 	e.logger.Info("founding a cluster", "cluster", in.ClusterID, "members", len(in.Members))
 	e.done()
 	return "", nil
+}
+
+// current is a founding member as it last described itself. An intent never changes, so its addresses may be old.
+func (e *enlistment) current(member *boardpb.Node, answers []helloAnswer) *boardpb.Node {
+	for _, a := range answers {
+		if a.hello.GetNode().GetId() == member.Id {
+			return a.hello.Node
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if s := e.seen[member.Id]; s != nil {
+		return s.node
+	}
+	return member
+}
+
+// offerIntent returns nil once that very member has accepted. It asks who answers first, because older binaries ignore
+// the addressee.
+func (e *enlistment) offerIntent(ctx context.Context, member *boardpb.Node, request *wirepb.IntentRequest) error {
+	peer, err := e.peer(member.GrpcAddr)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	hello, err := peer.Hello(ctx, e.ownHello())
+	if err != nil {
+		return err
+	}
+	if hello.GetNode().GetId() != member.Id {
+		return fmt.Errorf(wrongAddressee+"; check its --advertise and --data-dir", hello.GetNode().GetName())
+	}
+	answer, err := peer.Intent(ctx, request, grpc.PerRPCCredentials(addressee(member.Id)))
+	if err == nil && !answer.Accepted {
+		return errors.New(answer.Why)
+	}
+	return err
 }
 
 // join asks the cluster that was found to let this node in.

@@ -103,11 +103,11 @@ func (a askPeers) Orphan(ctx context.Context, nodeID, leader string) (node.Orpha
 	if nodeID == a.links.self {
 		return a.own(ctx, leader)
 	}
+	a.links.again(nodeID) // a node that was restarted a moment ago may be waited for
 	conn, err := a.links.conn(nodeID)
 	if err != nil {
 		return node.Orphan{}, err
 	}
-	conn.ResetConnectBackoff() // a node that was restarted a moment ago may be waited for
 	answer, err := wirepb.NewPeerClient(conn).Orphan(a.links.sign(ctx), &wirepb.OrphanRequest{LeaderId: leader}, grpc.WaitForReady(true))
 	if err != nil || !answer.Orphan {
 		return node.Orphan{}, err

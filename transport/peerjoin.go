@@ -69,7 +69,10 @@ func (e *enlistment) answerHello(ctx context.Context, s *service, request *wirep
 }
 
 // Intent asks a fresh node to accept, durably and once, what the new cluster will be.
-func (f *peerFace) Intent(_ context.Context, request *wirepb.IntentRequest) (*wirepb.IntentResponse, error) {
+func (f *peerFace) Intent(ctx context.Context, request *wirepb.IntentRequest) (*wirepb.IntentResponse, error) {
+	if err := f.service.checkAddressee(ctx); err != nil {
+		return nil, err
+	}
 	e := f.enlist
 	refused := func(why string) (*wirepb.IntentResponse, error) {
 		return &wirepb.IntentResponse{ClusterId: e.clusterID(), Why: why}, nil
@@ -85,7 +88,7 @@ func (f *peerFace) Intent(_ context.Context, request *wirepb.IntentRequest) (*wi
 		return refused(err.Error())
 	}
 	for _, n := range request.Members {
-		e.book.learn(n)
+		e.book.hearsay(e.current(n, nil))
 	}
 	if err := e.dir.SetCluster(in.ClusterID, in.ClusterName); err != nil {
 		return refused(err.Error())
@@ -128,6 +131,9 @@ func (f *peerFace) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 		return badField("node", "a node that joins needs an id and a name", "")
 	case request.Node.RaftAddr == "" || request.Node.GrpcAddr == "":
 		return badField("node", "a node that joins must say where it is reached", "set --advertise")
+	case (wildcard(e.self.GrpcAddr) || wildcard(e.self.RaftAddr)) && e.nodeByID(request.Node.Id) == nil:
+		return refuse(boardpb.Code_CODE_WRONG_STATE, fmt.Sprintf("node %s has no address that other nodes can dial", e.self.Name),
+			fmt.Sprintf("restart %s with --advertise HOST", e.self.Name))
 	case request.ClusterId != "" && request.ClusterId != ours.ClusterID:
 		return refuse(boardpb.Code_CODE_WRONG_STATE,
 			fmt.Sprintf("this is cluster %s, node %s belongs to cluster %s", ours.ClusterID, request.Node.Name, clip(request.ClusterId, 64)),

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"sync"
 	"time"
 
@@ -55,7 +56,7 @@ func newPeerLinks(self string, cluster func() string, book *addressBook, wire *w
 // peer makes a connection that connects by itself and tries again soon. With TLS the node there must
 // have a certificate for the host in addr.
 func (w *wire) peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+addr, append(more,
+	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
 		grpc.WithTransportCredentials(w.toPeer(addr)),
 		grpc.WithContextDialer(w.dial),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxCallSendMsgSize(maxMessageBytes)),

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"path/filepath"
 	"sync"
@@ -126,10 +125,9 @@ func (s *Server) listen() error {
 		if l.addr == "" {
 			continue
 		}
-		listener, err := s.cfg.Network.Listen(l.addr)
+		listener, err := s.openPort(l.setting, l.addr)
 		if err != nil {
-			return &ConfigError{Setting: l.setting, Problem: fmt.Sprintf("cannot listen on %s: %v", l.addr, err),
-				Hint: fmt.Sprintf("is another raftboard running? give a free address with --%s", l.setting)}
+			return err
 		}
 		*l.listener = listener
 	}
@@ -141,8 +139,10 @@ func (s *Server) assemble() (err error) {
 	cfg, identity := &s.cfg, s.dir.Identity()
 	self := &boardpb.Node{
 		Id: identity.NodeID, Name: identity.NodeName, Version: cfg.Version, MaxLevel: cmp.Or(cfg.MaxFeatureLevel, fsm.MaxLevel),
-		GrpcAddr: advertised(cfg.AdvertiseGRPC, s.grpcListener), RaftAddr: advertised(cfg.AdvertiseRaft, s.raftListener),
+		GrpcAddr: s.wire.advertised(cfg.AdvertiseGRPC, cfg.GRPCAddr, s.grpcListener),
+		RaftAddr: s.wire.advertised(cfg.AdvertiseRaft, cfg.RaftAddr, s.raftListener),
 	}
+	cfg.warnOfLocalRaftPort()
 	s.wire.named(self.GrpcAddr, self.RaftAddr)
 	s.book = openAddressBook(filepath.Join(cfg.DataDir, "addresses.json"), cfg.Logger.Named("addresses"))
 	s.enlist = newEnlistment(cfg, self, s.dir, s.book, s.wire)
@@ -176,7 +176,8 @@ func (s *Server) assemble() (err error) {
 		grpc.InTapHandle(s.service.atTheDoor), grpc.MaxConcurrentStreams(cfg.Limits.streams()),
 		grpc.Creds(s.wire.grpcPort()), grpc.ForceServerCodecV2(readyCodec{encoding.GetCodecV2("proto")}),
 		grpc.ChainUnaryInterceptor(s.service.recoverUnary, s.wire.admitUnary),
-		grpc.ChainStreamInterceptor(s.service.recoverStream, s.wire.admitStream),
+		grpc.ChainStreamInterceptor(s.service.recoverStream, s.wire.admitStream, s.service.drainLibraryStreams),
+		grpc.ConnectionTimeout(handshakeTimeout), // even Stop waits for a silent connection, by default for two minutes
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minClientPing, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
 			Time: serverPing, Timeout: peerPingWait, MaxConnectionAge: connAge, MaxConnectionAgeGrace: connAgeGrace,
@@ -190,14 +191,6 @@ func (s *Server) assemble() (err error) {
 	healthpb.RegisterHealthServer(s.grpcServer, s.health)
 	reflection.Register(s.grpcServer)
 	return nil
-}
-
-// advertised is what others are told: what was configured, or where we listen.
-func advertised(configured string, l net.Listener) string {
-	if configured != "" {
-		return configured
-	}
-	return l.Addr().String()
 }
 
 // showHealth answers probes from now on.

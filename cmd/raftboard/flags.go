@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"os"
 	"os/user"
@@ -222,15 +223,13 @@ func (a *app) whoAmI() (string, error) {
 		}
 		return a.g.as, nil
 	}
-	u, err := user.Current()
-	if err != nil {
-		return "", exitcode.Usagef("--as NAME", "the system does not say who you are: %v", err)
+	if u, err := user.Current(); err == nil && state.CheckName(foldName(u.Username)) == "" {
+		return foldName(u.Username), nil
 	}
-	name := foldName(u.Username)
-	if state.CheckName(name) != "" {
-		return "", exitcode.Usagef("--as NAME", "the user name %q gives no usable name", u.Username)
+	if uid := os.Getuid(); uid >= 0 { // containers often run as a bare number; Windows has none
+		return fmt.Sprintf("uid-%d", uid), nil
 	}
-	return name, nil
+	return "", exitcode.Usagef("--as NAME", "the system gives you no usable name")
 }
 
 // foldName makes a system's user name fit: DOMAIN\Jane.Doe becomes jane-doe.

@@ -8,7 +8,7 @@
 // in use, so files may be replaced one after the other and in any order. What was taken counts from
 // the next handshake on; connections that stand go on.
 //
-// A certificate that is good for servers is a node's. One that is good for clients only opens the
+// A certificate that names serverAuth is a node's. One that is good for clients only opens the
 // client port and nothing else. So whoever issues certificates decides who may be a node.
 //
 //	port for clients   a certificate is optional, and checked if there is one     ClientPort

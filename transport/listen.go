@@ -1,0 +1,101 @@
+package transport
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+const (
+	acceptPause = 50 * time.Millisecond
+	// debianHostIP is where Debian's /etc/hosts puts the machine's own names.
+	debianHostIP = "127.0.1.1"
+)
+
+// openPort listens on the address that a flag gives.
+func (s *Server) openPort(flag, addr string) (net.Listener, error) {
+	listener, err := s.cfg.Network.Listen(addr)
+	host, port, _ := net.SplitHostPort(addr)
+	if err == nil && !loopback(host) {
+		// Validate took this name for a network address, so authentication is on or waived. The admin port has none.
+		switch bound, _, _ := net.SplitHostPort(listener.Addr().String()); {
+		case !loopback(bound):
+		case flag != "admin-addr" && (bound == debianHostIP || isMachineName(host)):
+			s.cfg.Logger.Info("listening on all interfaces, because this machine resolves its own name to loopback", flag, addr, "resolved", bound)
+			if err = listener.Close(); err == nil {
+				listener, err = s.cfg.Network.Listen(":" + port)
+			}
+		default:
+			s.cfg.Logger.Warn("other machines cannot reach this port, because its name resolves to loopback", flag, addr,
+				"hint", fmt.Sprintf("--%s :%s listens on all interfaces", flag, port))
+		}
+	}
+	if err != nil {
+		hint := "is another raftboard running? give a free address with --" + flag
+		if errors.As(err, new(*net.DNSError)) || errors.Is(err, syscall.EADDRNOTAVAIL) {
+			hint = fmt.Sprintf("this machine has no such address now; listen on all interfaces with --%s :%s --advertise %s", flag, port, host)
+		}
+		return nil, &ConfigError{Setting: flag, Problem: fmt.Sprintf("cannot listen on %s: %v", addr, err), Hint: hint}
+	}
+	return &retryListener{Listener: listener, server: s, flag: flag, closed: make(chan struct{}), logged: rate.Sometimes{Interval: time.Minute}}, nil
+}
+
+// isMachineName reports whether host is this machine's host name, with or without a domain.
+func isMachineName(host string) bool {
+	own, _ := os.Hostname()
+	own, _, _ = strings.Cut(own, ".")
+	host, _, _ = strings.Cut(host, ".")
+	return strings.EqualFold(host, own) && !strings.EqualFold(host, "localhost")
+}
+
+// retryListener outlasts passing errors of accept, such as ENOBUFS, at which gRPC and net/http would stop serving for
+// good. If the socket itself is gone, it fails the node, which would otherwise call itself ready behind a dead port.
+type retryListener struct {
+	net.Listener
+	server  *Server
+	flag    string
+	logged  rate.Sometimes
+	closing sync.Once
+	closed  chan struct{}
+}
+
+func (l *retryListener) Accept() (net.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if err == nil {
+			return conn, nil
+		}
+		select {
+		case <-l.closed:
+			return nil, err
+		case <-time.After(acceptPause):
+		}
+		if errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF) {
+			l.server.portFailed(l.flag, err)
+			return nil, err
+		}
+		l.logged.Do(func() {
+			l.server.cfg.Logger.Warn("cannot accept a connection; trying again", l.flag, l.Addr().String(), "error", err)
+		})
+	}
+}
+
+func (l *retryListener) Close() error {
+	l.closing.Do(func() { close(l.closed) })
+	return l.Listener.Close()
+}
+
+// portFailed makes Wait stop the node.
+func (s *Server) portFailed(flag string, err error) {
+	select {
+	case s.failure <- fmt.Errorf("the port of --%s stopped serving: %w; start the node again", flag, err):
+	default: // the first failure counts
+	}
+}
