@@ -268,8 +268,11 @@ func checkEnd(head Exported, raw json.RawMessage, lines *bufio.Scanner) error {
 		return fmt.Errorf("%w: the last line says %d records, there are %d", ErrExportDamaged, end.Records, head.Records)
 	case end.SHA256 != head.SHA256:
 		return fmt.Errorf("%w: the last line says %s, the lines add up to %s", ErrExportDamaged, end.SHA256, head.SHA256)
-	case lines.Scan():
-		return fmt.Errorf("%w: there is more behind its last line", ErrExportDamaged)
+	}
+	for lines.Scan() {
+		if len(bytes.TrimSpace(lines.Bytes())) > 0 { // editors add blank lines
+			return fmt.Errorf("%w: there is more behind its last line", ErrExportDamaged)
+		}
 	}
 	return nil
 }

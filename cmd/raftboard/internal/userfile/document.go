@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
 	"strconv"
@@ -41,6 +42,11 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	if err = cmp.Or(err, CheckText(Label(name), string(data))); err != nil {
 		return err
 	}
+	if _, at, _ := board.CheckJSON(data); bytes.HasPrefix(data[at:], []byte("/")) { // YAML takes such a comment for a name
+		if err := Explain(name, data); err != nil {
+			return err
+		}
+	}
 	text := AsYAML(data)
 	count, err := countDocuments(text)
 	switch {
@@ -56,7 +62,22 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 	}
 	why := regexp.MustCompile(`^yaml: (unmarshal errors:\s*)?| in type \S+`).ReplaceAllString(err.Error(), "")
 	why, _, _ = strings.Cut(why, "\n")
-	return cmp.Or[error](Explain(name, data), refuse(boardpb.Code_CODE_BAD_REQUEST, formHint, "%s: %s", Label(name), why))
+	hint := cmp.Or(yamlHint(string(text)), formHint)
+	return cmp.Or[error](Explain(name, data), refuse(boardpb.Code_CODE_BAD_REQUEST, hint, "%s: %s", Label(name), why))
+}
+
+// yamlHint names the slips that the parser's own errors leave unnamed.
+func yamlHint(text string) string {
+	for _, slip := range []struct{ pattern, hint string }{
+		{"^```", "remove the Markdown code fence in line %d"},
+		{`^ *\t`, "indent line %d with spaces, not tabs"},
+		{`(^ *-?|:)\x{a0}`, "replace the no-break space in line %d with a plain space"},
+	} {
+		if at := regexp.MustCompile("(?m)" + slip.pattern).FindStringIndex(text); at != nil {
+			return fmt.Sprintf(slip.hint, lineAt(text, at[0]))
+		}
+	}
+	return ""
 }
 
 // countDocuments returns 0 for a stream without content, and refuses content after the first document,

@@ -69,6 +69,8 @@ func (v Value) Check(data []byte) error {
 	switch {
 	case v.Argument && regexp.MustCompile(`^[\[\s]*\{\s*[\pL\d_$@][^"':]*:[^"]*$|^\[\pL[^"\s]*\]$`).MatchString(text) && what == "":
 		hint = `your shell removed the quotes: put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`
+	case strings.TrimSpace(text) == "":
+		detail, hint = "it is empty", "check the command, file or variable that it comes from"
 	case what != "":
 		detail = fmt.Sprintf("line %d has %s (byte %d)", line, what, at)
 	case code == boardpb.Code_CODE_BAD_ENCODING:

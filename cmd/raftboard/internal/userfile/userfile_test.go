@@ -81,6 +81,10 @@ func TestDecode(t *testing.T) {
 		"{a: x,}":                           "<x>",
 		"":                                  "is empty",
 		"\ufeff# a: x\n---\n":               "is empty",
+		"```yaml\na: x\n```":                "code fence in line 1",
+		"a:\n\tb: x":                        "line 2 with spaces",
+		"a:\u00a0x":                         "no-break space in line 1",
+		"{\"a\": // why\n\"x\"}":            "line 1 has a comment",
 		"null":                              "is empty",
 		"a: x\n---\na: y":                   "line 2: a second document",
 		"{\n\"b\": 1}":                      "line 2: field b not found",
@@ -91,7 +95,8 @@ func TestDecode(t *testing.T) {
 	} {
 		var into struct{ A string }
 		err := NewReader(t.Context(), strings.NewReader(input)).Decode(Standard, "", &into)
-		if got := fmt.Sprintf("<%s> %v", into.A, err); !strings.Contains(got, want) || want[0] == '<' && err != nil {
+		_, hint := exitcode.Explain(err)
+		if got := fmt.Sprintf("<%s> %v; %s", into.A, err, hint); !strings.Contains(got, want) || want[0] == '<' && err != nil {
 			t.Errorf("%.40q: got %q, want %q", input, got, want)
 		}
 	}
@@ -114,6 +119,7 @@ func TestOnlyProseGetsTheAdviceToSendText(t *testing.T) {
 		`{file:x}`:                        "shell removed the quotes",
 		`[a,b]`:                           "shell removed the quotes",
 		"\"caf\xe9\"":                     "convert it to UTF-8",
+		"":                                "it is empty",
 		"plain words":                     "--text",
 		"[draft] None of it":              "--text",
 		"[1] is the source":               "--text",
