@@ -152,7 +152,7 @@ func readFrames(r io.Reader, each func(body []byte) error) (*boardpb.SnapshotHea
 	header := &boardpb.SnapshotHeader{}
 	body, err := in.next()
 	if err != nil || body == nil {
-		return nil, errors.Join(errTruncated, err)
+		return nil, cmp.Or(err, errTruncated)
 	}
 	if err := unmarshal(body, header); err != nil {
 		return nil, errors.Join(errTruncated, err)
@@ -178,12 +178,20 @@ func readFrames(r io.Reader, each func(body []byte) error) (*boardpb.SnapshotHea
 	want := in.sum.Sum(nil)
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(in.r, got); err != nil {
-		return nil, errTruncated
+		return nil, readFailure(err)
 	}
 	if !bytes.Equal(got, want) {
 		return nil, errChecksum
 	}
 	return header, nil
+}
+
+// readFailure tells a short file from a failing disk or connection, where the snapshot may well be whole.
+func readFailure(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errTruncated
+	}
+	return fmt.Errorf("the snapshot cannot be read: %w", err)
 }
 
 func unmarshal(body []byte, m proto.Message) error {
@@ -207,9 +215,11 @@ func (f *frameReader) next() (body []byte, err error) {
 		return nil, errTruncated
 	}
 	f.seen = 0
-	head, _ := f.r.Peek(binary.MaxVarintLen64) // fewer at the end
+	head, err := f.r.Peek(binary.MaxVarintLen64) // fewer at the end
 	size, width := binary.Uvarint(head)
 	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, readFailure(err)
 	case width <= 0:
 		return nil, errTruncated
 	case size > maxFrame:
@@ -217,7 +227,7 @@ func (f *frameReader) next() (body []byte, err error) {
 	case size == 0 || width+int(size) <= f.r.Size():
 		frame, err := f.r.Peek(width + int(size))
 		if err != nil {
-			return nil, errTruncated
+			return nil, readFailure(err)
 		}
 		f.sum.Write(frame)
 		if f.seen = len(frame); size == 0 {
@@ -232,7 +242,7 @@ func (f *frameReader) next() (body []byte, err error) {
 	}
 	frame := f.buf[:width+int(size)]
 	if _, err := io.ReadFull(f.r, frame); err != nil {
-		return nil, errTruncated
+		return nil, readFailure(err)
 	}
 	f.sum.Write(frame)
 	return frame[width:], nil

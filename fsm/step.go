@@ -180,11 +180,13 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 			r.Rev = x.Head()
 			phase.Audit(x, c, r)
 		}
+		board.LeaveClosedUnchanged(x)
 		m.commit(x, nil)
 		return r
 	}
 	if !c.Hooked.GetLast() {
 		if r := board.Outdated(x); r != nil { // whoever took the command in asks its hooks again
+			board.LeaveClosedUnchanged(x)
 			x.Commit()
 			return r
 		}
@@ -197,6 +199,7 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		board.Remember(x, r, hash)
 	}
 	board.Touch(x, r)
+	board.LeaveClosedUnchanged(x)
 	m.commit(x, m.rest)
 	return r
 }

@@ -297,6 +297,7 @@ func boardNamed(c *boardpb.Command) string {
 const (
 	credentialID    = 8 // characters
 	maxCredentialMs = 10 * 365 * 86_400_000
+	maxRoles        = 7   // of one credential; nodes of every version must agree on it
 	maxScope        = 64  // boards, and patterns, of one credential
 	maxCertificate  = 512 // bytes of a name in one
 )
@@ -312,7 +313,7 @@ func checkCredential(o *boardpb.CredentialPut) *boardpb.Result {
 		return bad("credential", "either the SHA-256 of a secret, or a name in a certificate")
 	case c.Certificate == "" && len(c.SecretSum) != 32:
 		return bad("secret_sum", "%d bytes; a SHA-256 has 32", len(c.SecretSum))
-	case len(c.Roles) == 0 || len(c.Roles) > len(boardpb.Role_name):
+	case len(c.Roles) == 0 || len(c.Roles) > maxRoles:
 		return bad("roles", "%d roles; at least one, each once", len(c.Roles))
 	case len(c.Boards) > maxScope || len(c.Keys) > maxScope:
 		return bad("boards", "%d boards and %d patterns; at most %d each", len(c.Boards), len(c.Keys), maxScope)

@@ -59,7 +59,7 @@ func permit(c *boardpb.Command) (missing string) {
 		if r != boardpb.Role_ROLE_UNSPECIFIED && (looks(c) || c.GetForgetLanes() != nil) {
 			return ""
 		}
-		if r != boardpb.Role_ROLE_OBSERVER && r != boardpb.Role_ROLE_UNSPECIFIED {
+		if r != boardpb.Role_ROLE_OBSERVER && r != boardpb.Role_ROLE_BACKUP && r != boardpb.Role_ROLE_UNSPECIFIED {
 			return ""
 		}
 	}

@@ -39,6 +39,7 @@ const (
 	Role_ROLE_OPERATOR     Role = 4
 	Role_ROLE_DIGESTER     Role = 5
 	Role_ROLE_OBSERVER     Role = 6
+	Role_ROLE_BACKUP       Role = 7 // reads everything, saves snapshots and writes nothing; from feature level 2
 )
 
 // Enum value maps for Role.
@@ -51,6 +52,7 @@ var (
 		4: "ROLE_OPERATOR",
 		5: "ROLE_DIGESTER",
 		6: "ROLE_OBSERVER",
+		7: "ROLE_BACKUP",
 	}
 	Role_value = map[string]int32{
 		"ROLE_UNSPECIFIED":  0,
@@ -60,6 +62,7 @@ var (
 		"ROLE_OPERATOR":     4,
 		"ROLE_DIGESTER":     5,
 		"ROLE_OBSERVER":     6,
+		"ROLE_BACKUP":       7,
 	}
 )
 
@@ -13574,7 +13577,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\"8\n" +
 	"\bDigestAt\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\fR\x06digest*\x92\x01\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest*\xa3\x01\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vROLE_WORKER\x10\x01\x12\x15\n" +
@@ -13582,7 +13585,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fROLE_SUPERVISOR\x10\x03\x12\x11\n" +
 	"\rROLE_OPERATOR\x10\x04\x12\x11\n" +
 	"\rROLE_DIGESTER\x10\x05\x12\x11\n" +
-	"\rROLE_OBSERVER\x10\x06*\x9b\x01\n" +
+	"\rROLE_OBSERVER\x10\x06\x12\x0f\n" +
+	"\vROLE_BACKUP\x10\a*\x9b\x01\n" +
 	"\rPhaseStrategy\x12\x1e\n" +
 	"\x1aPHASE_STRATEGY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PHASE_STRATEGY_MERGE\x10\x01\x12\x18\n" +

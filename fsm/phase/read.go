@@ -44,7 +44,8 @@ func rowFor(b *state.Board, actor *boardpb.Actor, p *boardpb.Phase) Row {
 		today = rowOf(b.Today(), b.Today().Phase(p.Id))
 	}
 	row.Foreign = today.Phase.GetStatus() != completed && today.Phase.GetOwner() != me && today.LockedBy != me
-	if !row.Foreign || state.HasRole(actor, boardpb.Role_ROLE_ORCHESTRATOR) || state.HasRole(actor, boardpb.Role_ROLE_SUPERVISOR) {
+	if !row.Foreign || state.HasRole(actor, boardpb.Role_ROLE_ORCHESTRATOR) || state.HasRole(actor, boardpb.Role_ROLE_SUPERVISOR) ||
+		state.HasRole(actor, boardpb.Role_ROLE_BACKUP) {
 		row.Data = b.PhaseData(p.Id, p.Version)
 	} else {
 		row.NotReady = true

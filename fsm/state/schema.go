@@ -109,6 +109,9 @@ func compileSpace(i int, ns *boardpb.Namespace) (*Space, *boardpb.Result) {
 		if RoleByName(role) == boardpb.Role_ROLE_UNSPECIFIED {
 			return bad("writer", fmt.Sprintf("%+q is no role", ns.Writer))
 		}
+		if RoleByName(role) == boardpb.Role_ROLE_BACKUP {
+			return bad("writer", "the backup role cannot write; name another role")
+		}
 	} else if ns.Writer != "" && CheckName(ns.Writer) != "" {
 		return bad("writer", fmt.Sprintf("%+q is neither a name nor role:…", ns.Writer))
 	}
@@ -193,6 +196,11 @@ func HasRole(a *boardpb.Actor, role boardpb.Role) bool {
 		}
 	}
 	return false
+}
+
+// ReadsEverything tells whether the actor may take backups, and see what they contain.
+func ReadsEverything(a *boardpb.Actor) bool {
+	return HasRole(a, boardpb.Role_ROLE_OPERATOR) || HasRole(a, boardpb.Role_ROLE_BACKUP)
 }
 
 // Principal is the name an actor's command counts for.

@@ -171,6 +171,7 @@ func (s *State) CreateBoard(name, incarnation string, settings *boardpb.BoardSet
 	b := newBoard(s, name)
 	b.head.incarnation = incarnation
 	b.head.createdWall = s.Wall()
+	b.head.restores = s.recoveredRestores()
 	b.setSettings(settings, schema, 1)
 	s.boards[name] = b
 	s.touch(b)

@@ -219,13 +219,13 @@ func (x *Txn) NextVersion(key string) uint64 {
 
 // FirstGeneration is what the first grant of a key without a lease record exceeds.
 func (x *Txn) FirstGeneration(key string) uint64 {
-	return max(x.head.generationFloor, x.floor(key).GetGeneration(), x.head.restores*RestoredGenerations)
+	return max(x.head.generationFloor, x.floor(key).GetGeneration(), x.liftedGeneration())
 }
 
 // NextGeneration is the one after a generation of a key, and above what a fork or a restore
 // asks for.
 func (x *Txn) NextGeneration(key string, after uint64) uint64 {
-	return max(after, x.floor(key).GetGeneration(), x.head.restores*RestoredGenerations) + 1
+	return max(after, x.floor(key).GetGeneration(), x.liftedGeneration()) + 1
 }
 
 // PutEntry appends a version. The caller fills in what was written; who, when and the
