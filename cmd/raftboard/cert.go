@@ -17,6 +17,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/nextstep"
 	"raftboard/transport/certs"
 )
 
@@ -66,7 +67,7 @@ func (a *app) certIssueCommand() *cobra.Command {
 			}
 			authority, err := certs.OpenAuthority(ca)
 			if err != nil {
-				return exitcode.Usagef("raftboard cert ca --out "+ca, "--ca: %v", err)
+				return exitcode.Usagef("raftboard cert ca --out "+nextstep.Quote(ca), "--ca: %v", err)
 			}
 			pair, err := authority.Issue(r)
 			if err != nil {

@@ -16,6 +16,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -50,7 +51,7 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 			for _, name := range only {
 				if !slices.Contains(names, name) {
 					return &exitcode.Error{Status: exitcode.NotFound, Msg: fmt.Sprintf("%s holds no board %s", args[0], name),
-						Hint: "raftboard snapshot inspect " + args[0]}
+						Hint: "raftboard snapshot inspect " + nextstep.Quote(args[0])}
 				}
 			}
 			var boards []*state.Board
@@ -153,7 +154,7 @@ func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, yes c
 		plan = append(plan, fmt.Sprintf("board %s as it was at rev %d, %s", b.Name(), b.Rev(), now))
 	}
 	if len(plan) == 0 {
-		return &exitcode.Error{Status: exitcode.NotFound, Msg: path + " holds no board", Hint: "raftboard snapshot inspect " + path}
+		return &exitcode.Error{Status: exitcode.NotFound, Msg: path + " holds no board", Hint: "raftboard snapshot inspect " + nextstep.Quote(path)}
 	}
 	if ok, err := a.confirm(yes, "restore "+strings.Join(plan, "; ")); !ok {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/nextstep"
 	"raftboard/internal/tokenfile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
@@ -76,7 +77,7 @@ func (g *globals) checkToken() error {
 		return exitcode.Usagef("--token-file my.token", "%v", err)
 	}
 	if text == "" {
-		return exitcode.Usagef("raftboard token create NAME > "+g.tokenFile, "the token file %s is empty", g.tokenFile)
+		return exitcode.Usagef("raftboard token create NAME > "+nextstep.Quote(g.tokenFile), "the token file %s is empty", g.tokenFile)
 	}
 	if !isToken(text) {
 		return exitcode.Usagef("raftboard token create NAME > my.token", "%s holds no token (rbt_…)", g.tokenFile)

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
 	"raftboard/node"
 )
 
@@ -68,7 +69,7 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	}
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
-	err = a.save(path, "; raftboard snapshot inspect "+path+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
+	err = a.save(path, "; raftboard snapshot inspect "+nextstep.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
 		index, term, err = c.Snapshot(ctx, w)
 		return refused(err)
 	}, Check: func(r io.Reader) (err error) {
