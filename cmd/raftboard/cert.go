@@ -145,7 +145,7 @@ func goodFor(c *x509.Certificate) string {
 	switch {
 	case c.IsCA:
 		return "issuing"
-	case uses(x509.ExtKeyUsageServerAuth):
+	case slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth):
 		return "nodes"
 	case uses(x509.ExtKeyUsageClientAuth):
 		return "clients"

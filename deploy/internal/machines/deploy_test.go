@@ -38,6 +38,7 @@ func TestTheDeployPageGivesThreeSecuredNodes(t *testing.T) {
 
 	workstation.Run(`openssl req -new -newkey ed25519 -nodes -subj /CN=plain -keyout plain.key |
 		openssl x509 -req -CA certs/ca.crt -CAkey certs/ca.key -set_serial 1 -out plain.crt`)
+	contains(t, workstation.Run("raftboard cert show plain.crt"), "clients")
 	refuses(t, workstation, "env -u RAFTBOARD_TOKEN_FILE raftboard token create other --role operator --cert plain.crt --key plain.key", "unauthenticated")
 
 	n.On("n1").Destroy()
