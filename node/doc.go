@@ -34,6 +34,7 @@
 //	guards.go      P3, P17, P18, P21, P31, disk full
 //	recovery.go    P4c, P21  what is checked and restored before raft looks at its stores
 //	restore.go     P4b       an install that repeats itself
+//	handover.go    P5        who is offered the leadership; rollcall.go finds who answers
 //	transfer.go    P5        a transfer of leadership that does not end
 //	succession.go  a leader whose process ended is followed at once, before any timeout
 //	stall.go       P16       a call of a store that lasts too long
@@ -94,7 +95,7 @@
 //
 //	an install that repeats itself (P4b)       three within a minute, none of a later entry, of a
 //	                                           snapshot that the log reaches: the start clears it
-//	a transfer that does not end (P5)          it refuses everything for three election timeouts
+//	a transfer that does not end (P5)          it refuses everything for 10 s and three election timeouts
 //	a store that hangs (P16)                   one call over StoreTimeout; time in which the process
 //	                                           did not run does not count
 //	a snapshot that cannot be sent (P22)       three attempts over three election timeouts; the
@@ -103,7 +104,7 @@
 // They cost nothing while all is well: no goroutine looks at regular times, but each begins with
 // the first sign, and a store call carries a timer. A node that stopped sends no more heartbeats,
 // whatever still hangs in it. Little space (P16) ends nothing: no writes, not ready, and the
-// leadership is offered once, or it would go round where all nodes are short of space.
+// leadership is offered until a voter with enough space takes it.
 //
 // # Traces
 //

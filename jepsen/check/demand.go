@@ -124,7 +124,7 @@ func statesOf(nemesis, workload string) []State {
 		return []State{Installed, ResentAcross}
 	case nemesis == "compaction":
 		return []State{Installed}
-	case nemesis == "transfer":
+	case nemesis == "transfer", nemesis == "handover":
 		return []State{LeaderChange}
 	case nemesis == "replay":
 		return []State{Resent}

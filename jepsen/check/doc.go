@@ -21,7 +21,7 @@
 //	Work       posted items are done once and nothing is lost (Q1, Q3 to Q6)
 //	Claims     claims get what a plain model of the queue says is claimable (Q8 to Q10)
 //	Outside    what guards itself by generations alone took no older one (Q2, L1)
-//	Operations members came and went, and nothing was lost (B1 to B4)
+//	Operations members came and went, and nothing was lost (B1 to B5)
 //	Authors    who wrote what, and that claiming otherwise changes nothing (I1, I2)
 //	Retry      one identity, one effect, one answer, and none below the floor (S1 to S3, S5, S6)
 //	Feed       every stream was told exactly A, from its start to where it got (F1 to F12)

@@ -20,11 +20,14 @@ const (
 // there at the end, through every node, those that joined too. B2: a node that was removed and
 // stands for election raises nobody's term by more than one. B3: a node that was added soon
 // has what the others had when it came. B4: an id that was dropped is never taken in again,
-// and a node that lost its disk applies nothing until it has another id.
+// and a node that lost its disk applies nothing until it has another id. B5: one failed follower
+// neither makes a step-down or a removal fail, nor lets it stop the writes for long.
 func Operations(h *history.History, a *Order) (found []Finding) {
 	found = append(found, kept(h)...)
 	for i := range h.Faults {
 		switch f := &h.Faults[i]; {
+		case f.Name == "handover":
+			found = append(found, handedOver(h, f)...)
 		case f.Nemesis == "" || f.Error != "":
 		case f.Name == "remove":
 			found = append(found, disturbs(h, a, f)...)

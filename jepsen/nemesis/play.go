@@ -50,6 +50,7 @@ func All() []Nemesis {
 		{Name: "clock", ID: "N12", What: "the clocks of a node jump, strobe or drift", Needs: Needs{Tagged: true}, do: clock},
 		{Name: "members", ID: "N13", What: "leadership moves, members leave and join, votes are taken and given", Needs: Needs{Compact: true}, do: members},
 		{Name: "transfer", ID: "N13", What: "leadership moves again and again", do: transfer},
+		{Name: "handover", ID: "N13", What: "step-down and removal beside a follower that is hung or dead", do: handover},
 		{Name: "wipe", ID: "N13", What: "a member loses its disk and is replaced under a new id", do: replaceWiped},
 		{Name: "upgrade", ID: "N13", What: "a rolling restart with another build of the same source", Needs: Needs{Other: true}, do: upgrade},
 		{Name: "compaction", ID: "N14", What: "a node, or the leader, is away until the log it would need is gone", Needs: Needs{Compact: true}, do: compaction},

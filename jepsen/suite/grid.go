@@ -27,6 +27,7 @@ func columns() []Cell {
 		{Column: "N11", Nemeses: []string{"corrupt"}},
 		{Column: "N12", Nemeses: []string{"clock"}},
 		{Column: "N13", Nemeses: []string{"members"}},
+		{Column: "N13b", Nemeses: []string{"handover"}}, // alone, so that no other fault excuses an outage
 		{Column: "N14", Nemeses: []string{"compaction"}},
 		{Column: "N16", Nemeses: []string{"failpoint"}},
 	}
@@ -36,22 +37,22 @@ func columns() []Cell {
 // of columns.
 func rows() []string {
 	return []string{
-		"register     o # # # # o o o o # o o",
-		"append       # # # # # # o # o o # #",
-		"txn          o o o # o o . . . o . .",
-		"lease        o # o # # o o . # # # o",
-		"work         # # # # # o o . # o o o",
-		"retry        o # # # o # . . o # # #",
-		"feed         o # o # o o o o . o # #",
-		"stale-reads  o # # o # o o . # # . .",
-		"operations   o o o # o o o o . # # o",
-		"soak         o o o o o o o o o o o o",
-		"author       o o . o . . . . . o . .",
-		"files        o # o # # o . . . o o .",
-		"transcript   o # o # # o . . . o o .",
-		"lease-http   o # o o # o . . o o o .",
-		"work-http    o # o # o o . . o o o .",
-		"retry-http   o o # # o o . . o o o .",
+		"register     o # # # # o o o o # . o o",
+		"append       # # # # # # o # o o . # #",
+		"txn          o o o # o o . . . o . . .",
+		"lease        o # o # # o o . # # . # o",
+		"work         # # # # # o o . # o . o o",
+		"retry        o # # # o # . . o # . # #",
+		"feed         o # o # o o o o . o . # #",
+		"stale-reads  o # # o # o o . # # . . .",
+		"operations   o o o # o o o o . # # # o",
+		"soak         o o o o o o o o o o . o o",
+		"author       o o . o . . . . . o . . .",
+		"files        o # o # # o . . . o . o .",
+		"transcript   o # o # # o . . . o . o .",
+		"lease-http   o # o o # o . . o o . o .",
+		"work-http    o # o # o o . . o o . o .",
+		"retry-http   o o # # o o . . o o . o .",
 	}
 }
 
@@ -70,6 +71,9 @@ func Grid() (cells []Cell) {
 			}
 			if cell.Column == "N1-2" && (cell.Workload == "register" || cell.Workload == "append") {
 				cell.Nodes = 5 // a bridge between three is a cut between two
+			}
+			if cell.Column == "N13b" {
+				cell.Nodes = 5 // they can spare a follower and the leader
 			}
 			cells = append(cells, cell)
 		}

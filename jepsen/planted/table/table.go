@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership())
 }
 
 // ByName finds one.
@@ -205,5 +205,13 @@ func queue() []Mutant {
 			Workloads: list("append"), Nemeses: list("kill"), Fires: list("A1", "A6"), Driver: Sim},
 		{Name: "M42", What: "an item is claimable before its prerequisites are done", Where: "fsm/pb/status.go",
 			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q9"), Driver: Sim},
+	}
+}
+
+// leadership are the bugs of handing it over.
+func leadership() []Mutant {
+	return []Mutant{
+		{Name: "M44", What: "the leadership is offered to a voter that does not answer, for as long as the call takes", Where: "node/handover.go",
+			Workloads: list("operations"), Nemeses: list("handover"), Fires: list("B5"), Driver: Sim},
 	}
 }
