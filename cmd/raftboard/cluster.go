@@ -127,11 +127,11 @@ func troubles(nodes []*wirepb.NodeState) (list []string) {
 }
 
 func statusTitle(s *wirepb.StatusResponse) string {
-	ready := 0
+	answering := 0
 	up := int64(0)
 	for _, n := range s.GetNodes() {
-		if n.GetReady() && n.GetSuffrage() == "voter" {
-			ready++
+		if n.GetRole() != "unreachable" && n.GetSuffrage() == "voter" {
+			answering++
 		}
 		up = max(up, n.GetUptimeMs())
 	}
@@ -139,9 +139,12 @@ func statusTitle(s *wirepb.StatusResponse) string {
 	if name == "" {
 		name = s.GetClusterId()
 	}
-	return fmt.Sprintf("CLUSTER %s   %s   %d/%d voters   can lose %d   term %d   up %s", render.Or(name),
-		s.GetHealth(), ready, s.GetVoters(),
-		s.GetCanLose(), s.GetLeader().GetTerm(), render.Duration(up))
+	voters := fmt.Sprintf("%d/%d voters   can lose %d", answering, s.GetVoters(), s.GetCanLose())
+	if len(s.GetNodes()) < int(s.GetVoters()) { // with --local
+		voters = fmt.Sprintf("%d voters, others not asked", s.GetVoters())
+	}
+	return fmt.Sprintf("CLUSTER %s   %s   %s   term %d   up %s", render.Or(name), s.GetHealth(), voters,
+		s.GetLeader().GetTerm(), render.Duration(up))
 }
 
 // statusRest is what stands below the table: boards, holds that look stuck, warnings.

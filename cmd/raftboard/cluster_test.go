@@ -118,6 +118,8 @@ func TestThreeNodesAreOperatedFromTheCommandLine(t *testing.T) {
 	third := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[next]
 	c.must("node", "demote", third)
 	c.awaits("a cluster of two votes", ready(2))
+	c.answers("WARN healthy: the cluster has only 2 voters", "status", "--check")
+	c.answers("2 voters, others not asked", "status", "--local")
 	c.must("node", "promote", third)
 	c.awaits("a cluster of three votes", ready(3))
 	if table := c.must("status"); strings.Count(table, "follower") != 2 || !strings.Contains(table, "leader") {
@@ -141,6 +143,7 @@ func (c *trio) loseNodes(leader string) {
 	if said, _, status := c.run("status", "--check"); status != 1 || !strings.Contains(said, " is unreachable") {
 		c.t.Errorf("status --check with a node down: exit status %d, want 1, and which: %s", status, said)
 	}
+	c.answers("hint: `raftboard status`", "node", "remove", s.Leader.Name, "--yes")
 	c.nodes[s.Leader.Name].signal(syscall.SIGKILL)
 	began := time.Now()
 	for _, args := range [][]string{{"set", "draft", "2", "--if-version", "1"}, {"get", "draft"}} {
@@ -155,6 +158,20 @@ func (c *trio) loseNodes(leader string) {
 	if got := c.must("get", "draft", "--raw", "--consistency", "stale"); got != `"kept"` {
 		c.t.Errorf("a stale read: %q", got)
 	}
+	c.answers("1/3 voters", "status")
+	c.answers("raftboard recover", "node", "remove", leader, "--yes")
+}
+
+// answers repeats a command until it prints a text, because an election may come in between.
+func (c *trio) answers(text string, args ...string) {
+	c.t.Helper()
+	var stdout, stderr string
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+		if stdout, stderr, _ = c.run(args...); strings.Contains(stdout+stderr, text) {
+			return
+		}
+	}
+	c.t.Errorf("%v never printed %q: %s%s", args, text, stdout, stderr)
 }
 
 func TestAnExpiredLeaseIsRedAndSaysSo(t *testing.T) {
