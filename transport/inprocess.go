@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"net"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
@@ -70,6 +71,10 @@ func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *
 		return c.service.failedRead(refused)
 	}
 	began := time.Now()
+	if own.GetDescribe() != nil {
+		// The node would otherwise take the gateway for an old client, and walk the whole board for a digest of level 1.
+		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
+	}
 	answer := c.service.read(ctx, c.actor, own)
 	c.service.metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
 	return proto.CloneOf(answer) // it points into the state
