@@ -32,6 +32,14 @@ func needsLevel2(c *boardpb.Command) bool {
 	switch o := c.GetOp().(type) {
 	case *boardpb.Command_Enqueue, *boardpb.Command_Purge, *boardpb.Command_ForgetLanes, *boardpb.Command_ArchiveMessages:
 		return true
+	case *boardpb.Command_ForceRelease:
+		return o.ForceRelease != nil && o.ForceRelease.IfGeneration != nil
+	case *boardpb.Command_Reopen:
+		return o.Reopen != nil && o.Reopen.IfGeneration != nil
+	case *boardpb.Command_Unpark:
+		return o.Unpark != nil && (o.Unpark.IfGeneration != nil || o.Unpark.Delayed)
+	case *boardpb.Command_PhaseSettle:
+		return o.PhaseSettle.GetIfVersion() != 0
 	case *boardpb.Command_Fail:
 		return o.Fail.GetPark()
 	case *boardpb.Command_Txn:

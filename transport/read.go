@@ -213,6 +213,10 @@ func query(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, an
 		return dump(b, q.Dump, answer)
 	case *wirepb.ReadRequest_Leases:
 		return leases(b, q.Leases, answer)
+	case *wirepb.ReadRequest_Search:
+		return search(b, q.Search, answer)
+	case *wirepb.ReadRequest_Desks:
+		answer.Answer = &wirepb.ReadResponse_Desks{Desks: listDesks(b, q.Desks)}
 	case *wirepb.ReadRequest_Queue:
 		return readQueue(b, actor, q.Queue, answer)
 	case *wirepb.ReadRequest_Results:
@@ -379,14 +383,19 @@ func leases(b *state.Board, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) 
 	}
 	out := make([]*wirepb.LeaseRow, len(rows))
 	for i, row := range rows {
-		out[i] = &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
-			MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
-		if row.ExpiresT != 0 { // an estimate: only board time decides
-			out[i].ExpiresWallMs = b.Wall() + row.ExpiresIn
-		}
+		out[i] = leaseRow(b, row)
 	}
 	answer.Answer = &wirepb.ReadResponse_Leases{Leases: &wirepb.LeasesAnswer{Leases: out, Next: next}}
 	return nil
+}
+
+func leaseRow(b *state.Board, row board.LeaseRow) *wirepb.LeaseRow {
+	out := &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
+		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
+	if row.ExpiresT != 0 { // an estimate: only board time decides
+		out.ExpiresWallMs = b.Wall() + row.ExpiresIn
+	}
+	return out
 }
 
 func events(b *state.Board, q *wirepb.EventsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -439,12 +448,18 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump, *wirepb.ReadRequest_View,
 		*wirepb.ReadRequest_Content, *wirepb.ReadRequest_Diff:
 		return boardpb.Surface_SURFACE_KV
+	case *wirepb.ReadRequest_Search:
+		if request.GetSearch().GetStatus() != "" {
+			return boardpb.Surface_SURFACE_LEASE
+		}
+		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Results:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE
 	case *wirepb.ReadRequest_Project, *wirepb.ReadRequest_Threads, *wirepb.ReadRequest_Standings, *wirepb.ReadRequest_Directory, *wirepb.ReadRequest_Bids,
-		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks, *wirepb.ReadRequest_Citation, *wirepb.ReadRequest_Plan, *wirepb.ReadRequest_Archive:
+		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks, *wirepb.ReadRequest_Citation, *wirepb.ReadRequest_Plan, *wirepb.ReadRequest_Archive,
+		*wirepb.ReadRequest_Desks:
 		return boardpb.Surface_SURFACE_TRANSCRIPT
 	case *wirepb.ReadRequest_Members:
 		return boardpb.Surface_SURFACE_FILE

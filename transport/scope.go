@@ -52,6 +52,8 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(everythingIf(q.Dump.Namespace))
 	case *wirepb.ReadRequest_Leases:
 		return keys(everythingIf(q.Leases.Pattern))
+	case *wirepb.ReadRequest_Search:
+		return keys(everythingIf(q.Search.Pattern))
 	case *wirepb.ReadRequest_Queue:
 		return keys(q.Queue.Pattern)
 	case *wirepb.ReadRequest_Results:

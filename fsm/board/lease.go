@@ -331,15 +331,9 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 
 // Reopen makes a done item claimable again.
 func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
-	if _, r := leasedSpace(x, o.Key); r != nil {
+	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
+	if r != nil {
 		return r
-	}
-	l := x.Lease(o.Key)
-	if l == nil {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key}
-	}
-	if l.State != done {
-		return wrongState(l)
 	}
 	next := state.CloneLease(l)
 	next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
@@ -351,15 +345,12 @@ func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
 
 // Unpark makes a parked item claimable again, with all its attempts (SPEC LS-17).
 func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
-	if _, r := leasedSpace(x, o.Key); r != nil {
+	if o.Delayed {
+		return retryNow(x, o)
+	}
+	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_PARKED, o.IfGeneration)
+	if r != nil {
 		return r
-	}
-	l := x.Lease(o.Key)
-	if l == nil {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key}
-	}
-	if l.State != parked {
-		return wrongState(l)
 	}
 	next := state.CloneLease(l)
 	next.State, next.EndedBy, next.Reason, next.Attempts = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", 0
@@ -371,15 +362,9 @@ func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
 
 // ForceRelease fences a holder out: the generation rises and the key is free (SPEC LS-9).
 func ForceRelease(x *state.Txn, o *boardpb.ForceRelease) *boardpb.Result {
-	if _, r := leasedSpace(x, o.Key); r != nil {
+	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_HELD, o.IfGeneration)
+	if r != nil {
 		return r
-	}
-	l := x.Lease(o.Key)
-	if l == nil {
-		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key}
-	}
-	if l.State != held {
-		return wrongState(l)
 	}
 	next := state.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_FORCED, o.Reason))
 	next.Generation = x.NextGeneration(o.Key, next.Generation)

@@ -162,14 +162,19 @@ func (q *leaseQuery) row(l *boardpb.Lease) (LeaseRow, bool) {
 	case len(q.f.States) == 0 && l.State != held, len(q.f.States) > 0 && !slices.Contains(q.f.States, l.State):
 		return LeaseRow{}, false
 	}
-	row := LeaseRow{Lease: shown(q.b, l)}
-	if l.State == held {
-		t := q.b.T()
+	row := leaseRow(q.b, l)
+	return row, q.f.ExpiringWithinMs == 0 || l.State == held && row.ExpiresIn <= q.f.ExpiringWithinMs
+}
+
+func leaseRow(b *state.Board, l *boardpb.Lease) LeaseRow {
+	row := LeaseRow{Lease: shown(b, l)}
+	if l.GetState() == held {
+		t := b.T()
 		row.ExpiresT = row.Lease.ExpiresTMs
 		row.ExpiresIn = max(0, row.ExpiresT-t)
 		row.Missed = uint32(max(0, t-row.Lease.HeartbeatTMs) / max(1, l.DurationMs/3))
 	}
-	return row, q.f.ExpiringWithinMs == 0 || l.State == held && row.ExpiresIn <= q.f.ExpiringWithinMs
+	return row
 }
 
 // shown is a lease record as every read gives it (TRIALS T-24): the expiry and the

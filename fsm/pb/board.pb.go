@@ -5669,9 +5669,11 @@ func (x *Fail) GetPark() bool {
 	return false
 }
 
+// With if_generation, these three are refused as wrong_state if the item has another one (feature level 2).
 type Reopen struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	IfGeneration  *uint64                `protobuf:"varint,2,opt,name=if_generation,json=ifGeneration,proto3,oneof" json:"if_generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5713,10 +5715,18 @@ func (x *Reopen) GetKey() string {
 	return ""
 }
 
+func (x *Reopen) GetIfGeneration() uint64 {
+	if x != nil && x.IfGeneration != nil {
+		return *x.IfGeneration
+	}
+	return 0
+}
+
 type ForceRelease struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	IfGeneration  *uint64                `protobuf:"varint,3,opt,name=if_generation,json=ifGeneration,proto3,oneof" json:"if_generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5765,9 +5775,18 @@ func (x *ForceRelease) GetReason() string {
 	return ""
 }
 
+func (x *ForceRelease) GetIfGeneration() uint64 {
+	if x != nil && x.IfGeneration != nil {
+		return *x.IfGeneration
+	}
+	return 0
+}
+
 type Unpark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	IfGeneration  *uint64                `protobuf:"varint,2,opt,name=if_generation,json=ifGeneration,proto3,oneof" json:"if_generation,omitempty"`
+	Delayed       bool                   `protobuf:"varint,3,opt,name=delayed,proto3" json:"delayed,omitempty"` // end the delay of a delayed item instead (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5807,6 +5826,20 @@ func (x *Unpark) GetKey() string {
 		return x.Key
 	}
 	return ""
+}
+
+func (x *Unpark) GetIfGeneration() uint64 {
+	if x != nil && x.IfGeneration != nil {
+		return *x.IfGeneration
+	}
+	return 0
+}
+
+func (x *Unpark) GetDelayed() bool {
+	if x != nil {
+		return x.Delayed
+	}
+	return false
 }
 
 // Enqueue posts items in their order, all or none (feature level 2). The answer has a tally, and the key
@@ -6829,6 +6862,7 @@ type PhaseSettle struct {
 	Conflict      string                 `protobuf:"bytes,1,opt,name=conflict,proto3" json:"conflict,omitempty"`                           // its id
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`                                   // a JSON object that is laid over the current data
 	KeepCurrent   bool                   `protobuf:"varint,3,opt,name=keep_current,json=keepCurrent,proto3" json:"keep_current,omitempty"` // or this
+	IfVersion     uint64                 `protobuf:"varint,4,opt,name=if_version,json=ifVersion,proto3" json:"if_version,omitempty"`       // of the phase; another one is a conflict; 0: any (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6882,6 +6916,13 @@ func (x *PhaseSettle) GetKeepCurrent() bool {
 		return x.KeepCurrent
 	}
 	return false
+}
+
+func (x *PhaseSettle) GetIfVersion() uint64 {
+	if x != nil {
+		return x.IfVersion
+	}
+	return 0
 }
 
 // Phase is the record of a phase. Its lock is the lease record "phase:<id>", its data the
@@ -12849,14 +12890,21 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
-	"\x04park\x18\x05 \x01(\bR\x04park\"\x1a\n" +
+	"\x04park\x18\x05 \x01(\bR\x04park\"V\n" +
 	"\x06Reopen\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"8\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
+	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01B\x10\n" +
+	"\x0e_if_generation\"t\n" +
 	"\fForceRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x1a\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12(\n" +
+	"\rif_generation\x18\x03 \x01(\x04H\x00R\fifGeneration\x88\x01\x01B\x10\n" +
+	"\x0e_if_generation\"p\n" +
 	"\x06Unpark\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"\x95\x01\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
+	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
+	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
+	"\x0e_if_generation\"\x95\x01\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
@@ -12951,11 +12999,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x06 \x01(\x04R\n" +
 	"generationB\x0f\n" +
-	"\r_version_read\"`\n" +
+	"\r_version_read\"\x7f\n" +
 	"\vPhaseSettle\x12\x1a\n" +
 	"\bconflict\x18\x01 \x01(\tR\bconflict\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12!\n" +
-	"\fkeep_current\x18\x03 \x01(\bR\vkeepCurrent\"\xed\x04\n" +
+	"\fkeep_current\x18\x03 \x01(\bR\vkeepCurrent\x12\x1d\n" +
+	"\n" +
+	"if_version\x18\x04 \x01(\x04R\tifVersion\"\xed\x04\n" +
 	"\x05Phase\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x127\n" +
@@ -14276,6 +14326,9 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[41].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[43].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[45].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[47].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[48].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[49].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[58].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}

@@ -87,6 +87,9 @@ func settle(x *state.Txn, o *boardpb.PhaseSettle) *boardpb.Result {
 	if r != nil {
 		return r
 	}
+	if o.IfVersion != 0 && o.IfVersion != p.Version {
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: key, Version: p.Version, YourVersion: o.IfVersion, Author: p.Author}
+	}
 	// To keep what is there writes nothing: no lock is in its way, and no status.
 	next, generation, closed := state.ClonePhase(p), uint64(0), closedConflict(x, both, "keep_current")
 	if !o.KeepCurrent {

@@ -29,6 +29,9 @@ func (s *State) Derived() []string {
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.holdings.Scan(func(h string) bool { put("holding %q", h); return true })
 		b.old.Scan(func(r replaced) bool { put("replaced %v", r); return true })
+		for i := range b.statuses {
+			put("status %d: %q", i, b.statuses[i].items.Keys())
+		}
 		b.citing.Scan(func(at string) bool { put("cited %q", at); return true })
 		b.said.Scan(func(at string) bool { put("said %q", at); return true })
 		b.active.Scan(func(at string) bool { put("active %q", at); return true })

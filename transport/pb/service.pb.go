@@ -332,6 +332,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Diff
 	//	*ReadRequest_Queue
 	//	*ReadRequest_Results
+	//	*ReadRequest_Search
 	//	*ReadRequest_Phase
 	//	*ReadRequest_Phases
 	//	*ReadRequest_Conflicts
@@ -348,6 +349,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Citation
 	//	*ReadRequest_Plan
 	//	*ReadRequest_Archive
+	//	*ReadRequest_Desks
 	//	*ReadRequest_Members
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
@@ -609,6 +611,15 @@ func (x *ReadRequest) GetResults() *ResultsQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetSearch() *SearchQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Search); ok {
+			return x.Search
+		}
+	}
+	return nil
+}
+
 func (x *ReadRequest) GetPhase() *PhaseQuery {
 	if x != nil {
 		if x, ok := x.Query.(*ReadRequest_Phase); ok {
@@ -753,6 +764,15 @@ func (x *ReadRequest) GetArchive() *ArchiveQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetDesks() *DesksQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Desks); ok {
+			return x.Desks
+		}
+	}
+	return nil
+}
+
 func (x *ReadRequest) GetMembers() *MembersQuery {
 	if x != nil {
 		if x, ok := x.Query.(*ReadRequest_Members); ok {
@@ -838,6 +858,10 @@ type ReadRequest_Results struct {
 	Results *ResultsQuery `protobuf:"bytes,38,opt,name=results,proto3,oneof"`
 }
 
+type ReadRequest_Search struct {
+	Search *SearchQuery `protobuf:"bytes,39,opt,name=search,proto3,oneof"`
+}
+
 type ReadRequest_Phase struct {
 	Phase *PhaseQuery `protobuf:"bytes,40,opt,name=phase,proto3,oneof"`
 }
@@ -902,6 +926,10 @@ type ReadRequest_Archive struct {
 	Archive *ArchiveQuery `protobuf:"bytes,79,opt,name=archive,proto3,oneof"`
 }
 
+type ReadRequest_Desks struct {
+	Desks *DesksQuery `protobuf:"bytes,80,opt,name=desks,proto3,oneof"`
+}
+
 type ReadRequest_Members struct {
 	Members *MembersQuery `protobuf:"bytes,90,opt,name=members,proto3,oneof"`
 }
@@ -942,6 +970,8 @@ func (*ReadRequest_Queue) isReadRequest_Query() {}
 
 func (*ReadRequest_Results) isReadRequest_Query() {}
 
+func (*ReadRequest_Search) isReadRequest_Query() {}
+
 func (*ReadRequest_Phase) isReadRequest_Query() {}
 
 func (*ReadRequest_Phases) isReadRequest_Query() {}
@@ -973,6 +1003,8 @@ func (*ReadRequest_Citation) isReadRequest_Query() {}
 func (*ReadRequest_Plan) isReadRequest_Query() {}
 
 func (*ReadRequest_Archive) isReadRequest_Query() {}
+
+func (*ReadRequest_Desks) isReadRequest_Query() {}
 
 func (*ReadRequest_Members) isReadRequest_Query() {}
 
@@ -1522,6 +1554,356 @@ func (x *ResultsQuery) GetAfter() string {
 	return ""
 }
 
+// SearchQuery finds keys and items, in the order of their keys. An empty field does not restrict.
+type SearchQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`     // in the key, a kept version or the reason of the last failure, in any letter case
+	Status        string                 `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"` // ready, delayed, blocked, held, stalled, retrying, parked or done
+	Holder        string                 `protobuf:"bytes,4,opt,name=holder,proto3" json:"holder,omitempty"`
+	Count         bool                   `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`                                // answer with the total of all pages
+	OldestFirst   bool                   `protobuf:"varint,6,opt,name=oldest_first,json=oldestFirst,proto3" json:"oldest_first,omitempty"` // with a status: one page of the items that were claimed longest ago
+	Limit         uint32                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`                                // 200, at most 1000
+	After         string                 `protobuf:"bytes,8,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchQuery) Reset() {
+	*x = SearchQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchQuery) ProtoMessage() {}
+
+func (x *SearchQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchQuery.ProtoReflect.Descriptor instead.
+func (*SearchQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SearchQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *SearchQuery) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *SearchQuery) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *SearchQuery) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *SearchQuery) GetCount() bool {
+	if x != nil {
+		return x.Count
+	}
+	return false
+}
+
+func (x *SearchQuery) GetOldestFirst() bool {
+	if x != nil {
+		return x.OldestFirst
+	}
+	return false
+}
+
+func (x *SearchQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *SearchQuery) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type SearchAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rows          []*SearchRow           `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
+	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	Next          string                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchAnswer) Reset() {
+	*x = SearchAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchAnswer) ProtoMessage() {}
+
+func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchAnswer.ProtoReflect.Descriptor instead.
+func (*SearchAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SearchAnswer) GetRows() []*SearchRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *SearchAnswer) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *SearchAnswer) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
+type SearchRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // 0: the key has only a lease
+	Author        string                 `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	WallMs        int64                  `protobuf:"varint,4,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Summary       string                 `protobuf:"bytes,5,opt,name=summary,proto3" json:"summary,omitempty"`
+	Lease         *LeaseRow              `protobuf:"bytes,6,opt,name=lease,proto3" json:"lease,omitempty"`
+	Stalled       bool                   `protobuf:"varint,7,opt,name=stalled,proto3" json:"stalled,omitempty"` // it is held, and less than half of the lease is left
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchRow) Reset() {
+	*x = SearchRow{}
+	mi := &file_transport_pb_service_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchRow) ProtoMessage() {}
+
+func (x *SearchRow) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchRow.ProtoReflect.Descriptor instead.
+func (*SearchRow) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SearchRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *SearchRow) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *SearchRow) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *SearchRow) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
+	}
+	return 0
+}
+
+func (x *SearchRow) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *SearchRow) GetLease() *LeaseRow {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *SearchRow) GetStalled() bool {
+	if x != nil {
+		return x.Stalled
+	}
+	return false
+}
+
+// DesksQuery lists the desks of the transcript by name, 1,000 at a time.
+type DesksQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DesksQuery) Reset() {
+	*x = DesksQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DesksQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DesksQuery) ProtoMessage() {}
+
+func (x *DesksQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DesksQuery.ProtoReflect.Descriptor instead.
+func (*DesksQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *DesksQuery) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type DesksAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Desks         []string               `protobuf:"bytes,1,rep,name=desks,proto3" json:"desks,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DesksAnswer) Reset() {
+	*x = DesksAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DesksAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DesksAnswer) ProtoMessage() {}
+
+func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DesksAnswer.ProtoReflect.Descriptor instead.
+func (*DesksAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *DesksAnswer) GetDesks() []string {
+	if x != nil {
+		return x.Desks
+	}
+	return nil
+}
+
+func (x *DesksAnswer) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 type DescribeQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1530,7 +1912,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1924,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1937,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
 }
 
 type StatsQuery struct {
@@ -1566,7 +1948,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1578,7 +1960,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1591,7 +1973,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
 }
 
 type BoardsQuery struct {
@@ -1602,7 +1984,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1614,7 +1996,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1627,7 +2009,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -1643,7 +2025,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +2037,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +2050,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -1710,7 +2092,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +2104,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +2117,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -1776,7 +2158,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +2170,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +2183,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -1873,7 +2255,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +2267,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +2280,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -1945,7 +2327,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1957,7 +2339,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1970,7 +2352,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -1989,7 +2371,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2001,7 +2383,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2014,7 +2396,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -2035,7 +2417,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2047,7 +2429,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2060,7 +2442,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -2094,7 +2476,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2488,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2501,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -2149,7 +2531,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2543,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2556,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -2217,7 +2599,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2229,7 +2611,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2242,7 +2624,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -2277,7 +2659,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2671,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2684,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -2335,7 +2717,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2729,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2742,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
 }
 
 type ExecutionsAnswer struct {
@@ -2372,7 +2754,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2384,7 +2766,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2397,7 +2779,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -2419,7 +2801,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2431,7 +2813,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2444,7 +2826,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -2498,6 +2880,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Diff
 	//	*ReadResponse_Queue
 	//	*ReadResponse_Results
+	//	*ReadResponse_Search
 	//	*ReadResponse_Phase
 	//	*ReadResponse_Phases
 	//	*ReadResponse_Conflicts
@@ -2514,6 +2897,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Citation
 	//	*ReadResponse_Plan
 	//	*ReadResponse_Archive
+	//	*ReadResponse_Desks
 	//	*ReadResponse_Members
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
@@ -2522,7 +2906,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2918,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2931,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -2775,6 +3159,15 @@ func (x *ReadResponse) GetResults() *ResultsAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetSearch() *SearchAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Search); ok {
+			return x.Search
+		}
+	}
+	return nil
+}
+
 func (x *ReadResponse) GetPhase() *PhaseAnswer {
 	if x != nil {
 		if x, ok := x.Answer.(*ReadResponse_Phase); ok {
@@ -2919,6 +3312,15 @@ func (x *ReadResponse) GetArchive() *ArchiveAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetDesks() *DesksAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Desks); ok {
+			return x.Desks
+		}
+	}
+	return nil
+}
+
 func (x *ReadResponse) GetMembers() *MembersAnswer {
 	if x != nil {
 		if x, ok := x.Answer.(*ReadResponse_Members); ok {
@@ -3004,6 +3406,10 @@ type ReadResponse_Results struct {
 	Results *ResultsAnswer `protobuf:"bytes,38,opt,name=results,proto3,oneof"`
 }
 
+type ReadResponse_Search struct {
+	Search *SearchAnswer `protobuf:"bytes,39,opt,name=search,proto3,oneof"`
+}
+
 type ReadResponse_Phase struct {
 	Phase *PhaseAnswer `protobuf:"bytes,40,opt,name=phase,proto3,oneof"`
 }
@@ -3068,6 +3474,10 @@ type ReadResponse_Archive struct {
 	Archive *ArchiveAnswer `protobuf:"bytes,79,opt,name=archive,proto3,oneof"`
 }
 
+type ReadResponse_Desks struct {
+	Desks *DesksAnswer `protobuf:"bytes,80,opt,name=desks,proto3,oneof"`
+}
+
 type ReadResponse_Members struct {
 	Members *MembersAnswer `protobuf:"bytes,90,opt,name=members,proto3,oneof"`
 }
@@ -3108,6 +3518,8 @@ func (*ReadResponse_Queue) isReadResponse_Answer() {}
 
 func (*ReadResponse_Results) isReadResponse_Answer() {}
 
+func (*ReadResponse_Search) isReadResponse_Answer() {}
+
 func (*ReadResponse_Phase) isReadResponse_Answer() {}
 
 func (*ReadResponse_Phases) isReadResponse_Answer() {}
@@ -3140,6 +3552,8 @@ func (*ReadResponse_Plan) isReadResponse_Answer() {}
 
 func (*ReadResponse_Archive) isReadResponse_Answer() {}
 
+func (*ReadResponse_Desks) isReadResponse_Answer() {}
+
 func (*ReadResponse_Members) isReadResponse_Answer() {}
 
 type GetAnswer struct {
@@ -3155,7 +3569,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3167,7 +3581,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3180,7 +3594,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -3230,7 +3644,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +3656,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +3669,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -3306,7 +3720,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3318,7 +3732,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3331,7 +3745,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListItem) GetKey() string {
@@ -3429,7 +3843,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3855,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3868,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -3490,7 +3904,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3502,7 +3916,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3515,7 +3929,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -3556,7 +3970,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3568,7 +3982,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3581,7 +3995,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -3614,7 +4028,7 @@ type LeaseRow struct {
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3626,7 +4040,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3639,7 +4053,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -3709,7 +4123,7 @@ type QueueAnswer struct {
 
 func (x *QueueAnswer) Reset() {
 	*x = QueueAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3721,7 +4135,7 @@ func (x *QueueAnswer) String() string {
 func (*QueueAnswer) ProtoMessage() {}
 
 func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3734,7 +4148,7 @@ func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
 func (*QueueAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
@@ -3768,7 +4182,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3780,7 +4194,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3793,7 +4207,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -3828,7 +4242,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3840,7 +4254,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3853,7 +4267,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -3938,7 +4352,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3950,7 +4364,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3963,7 +4377,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -4006,7 +4420,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4018,7 +4432,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4031,7 +4445,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -4080,7 +4494,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4092,7 +4506,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4105,7 +4519,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -4190,7 +4604,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4202,7 +4616,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4215,7 +4629,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -4260,7 +4674,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4272,7 +4686,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4285,7 +4699,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -4342,7 +4756,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4354,7 +4768,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4367,7 +4781,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -4408,7 +4822,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4834,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4847,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -4468,7 +4882,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4480,7 +4894,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4493,7 +4907,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *BoardRow) GetName() string {
@@ -4579,7 +4993,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4591,7 +5005,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4604,7 +5018,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -4671,7 +5085,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4683,7 +5097,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4696,7 +5110,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -4847,7 +5261,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4859,7 +5273,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4872,7 +5286,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -4930,7 +5344,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4942,7 +5356,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4955,7 +5369,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -5009,7 +5423,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5435,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5034,7 +5448,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -5097,7 +5511,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5523,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5536,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -5164,7 +5578,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5176,7 +5590,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5189,7 +5603,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -5265,7 +5679,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5277,7 +5691,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5290,7 +5704,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -5318,7 +5732,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5330,7 +5744,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5343,7 +5757,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -5381,7 +5795,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5393,7 +5807,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5406,7 +5820,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -5447,7 +5861,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5459,7 +5873,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5472,7 +5886,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -5496,7 +5910,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5508,7 +5922,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5521,7 +5935,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -5576,7 +5990,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5588,7 +6002,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5601,7 +6015,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -5629,7 +6043,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5641,7 +6055,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5654,7 +6068,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -5696,7 +6110,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5708,7 +6122,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5721,7 +6135,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -5816,7 +6230,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5828,7 +6242,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5841,7 +6255,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 type SessionResponse struct {
@@ -5863,7 +6277,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5875,7 +6289,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5888,7 +6302,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -5978,7 +6392,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5990,7 +6404,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6003,7 +6417,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -6041,7 +6455,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6053,7 +6467,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6066,7 +6480,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -6192,7 +6606,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6204,7 +6618,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6217,7 +6631,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -6341,7 +6755,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6353,7 +6767,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6366,7 +6780,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -6394,7 +6808,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6406,7 +6820,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6419,7 +6833,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -6449,7 +6863,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6461,7 +6875,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6474,7 +6888,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -6514,7 +6928,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6526,7 +6940,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6539,7 +6953,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -6558,7 +6972,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6570,7 +6984,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6583,7 +6997,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -6604,7 +7018,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6616,7 +7030,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6629,7 +7043,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -6662,7 +7076,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6674,7 +7088,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6687,7 +7101,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -6707,7 +7121,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6719,7 +7133,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6732,7 +7146,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -6764,7 +7178,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6776,7 +7190,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6789,7 +7203,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -6863,7 +7277,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6875,7 +7289,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6888,7 +7302,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -6949,7 +7363,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6961,7 +7375,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6974,7 +7388,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -6993,7 +7407,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7005,7 +7419,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7018,7 +7432,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -7037,7 +7451,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7049,7 +7463,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7062,7 +7476,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -7091,7 +7505,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7103,7 +7517,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7116,7 +7530,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -7234,7 +7648,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7246,7 +7660,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7259,7 +7673,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *NodeState) GetId() string {
@@ -7480,7 +7894,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7492,7 +7906,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7505,7 +7919,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 type NodesResponse struct {
@@ -7517,7 +7931,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7529,7 +7943,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7542,7 +7956,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -7561,7 +7975,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7573,7 +7987,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7586,7 +8000,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *AddRequest) GetName() string {
@@ -7605,7 +8019,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7617,7 +8031,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7630,7 +8044,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -7649,7 +8063,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7661,7 +8075,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7674,7 +8088,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -7693,7 +8107,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7705,7 +8119,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7718,7 +8132,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -7737,7 +8151,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7749,7 +8163,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7762,7 +8176,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -7781,7 +8195,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7793,7 +8207,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7806,7 +8220,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -7825,7 +8239,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7837,7 +8251,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7850,7 +8264,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -7869,7 +8283,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7881,7 +8295,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7894,7 +8308,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -7913,7 +8327,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7925,7 +8339,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7938,7 +8352,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -7957,7 +8371,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7969,7 +8383,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7982,7 +8396,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -8002,7 +8416,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8014,7 +8428,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8027,7 +8441,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -8054,7 +8468,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8066,7 +8480,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8079,7 +8493,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -8104,7 +8518,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8116,7 +8530,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8129,7 +8543,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 type SnapshotChunk struct {
@@ -8143,7 +8557,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8155,7 +8569,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8168,7 +8582,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -8200,7 +8614,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8212,7 +8626,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8225,7 +8639,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 type MembersResponse struct {
@@ -8242,7 +8656,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8254,7 +8668,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8267,7 +8681,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -8323,7 +8737,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8335,7 +8749,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8348,7 +8762,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -8385,7 +8799,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8397,7 +8811,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8410,7 +8824,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -8465,7 +8879,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8477,7 +8891,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8490,7 +8904,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -8567,7 +8981,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8579,7 +8993,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8592,7 +9006,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -8627,7 +9041,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8639,7 +9053,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8652,7 +9066,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -8688,7 +9102,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8700,7 +9114,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8713,7 +9127,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -8755,7 +9169,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8767,7 +9181,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8780,7 +9194,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -8820,7 +9234,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8832,7 +9246,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8845,7 +9259,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -8903,7 +9317,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8915,7 +9329,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8928,7 +9342,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -8975,7 +9389,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8987,7 +9401,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9000,7 +9414,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -9020,7 +9434,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9032,7 +9446,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9045,7 +9459,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -9071,7 +9485,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9083,7 +9497,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9096,7 +9510,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -9116,7 +9530,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9128,7 +9542,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9141,7 +9555,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -9167,7 +9581,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9179,7 +9593,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9192,7 +9606,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -9213,7 +9627,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9225,7 +9639,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9238,7 +9652,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -9270,7 +9684,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9282,7 +9696,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9295,7 +9709,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 type NodeStatusResponse struct {
@@ -9307,7 +9721,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9319,7 +9733,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9332,7 +9746,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -9357,7 +9771,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xe5\x10\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xcc\x11\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -9386,7 +9800,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x03why\x18! \x01(\v2\x16.raftboard.v1.WhyQueryH\x00R\x03why\x12-\n" +
 	"\x04diff\x18$ \x01(\v2\x17.raftboard.v1.DiffQueryH\x00R\x04diff\x120\n" +
 	"\x05queue\x18% \x01(\v2\x18.raftboard.v1.QueueQueryH\x00R\x05queue\x126\n" +
-	"\aresults\x18& \x01(\v2\x1a.raftboard.v1.ResultsQueryH\x00R\aresults\x120\n" +
+	"\aresults\x18& \x01(\v2\x1a.raftboard.v1.ResultsQueryH\x00R\aresults\x123\n" +
+	"\x06search\x18' \x01(\v2\x19.raftboard.v1.SearchQueryH\x00R\x06search\x120\n" +
 	"\x05phase\x18( \x01(\v2\x18.raftboard.v1.PhaseQueryH\x00R\x05phase\x123\n" +
 	"\x06phases\x18) \x01(\v2\x19.raftboard.v1.PhasesQueryH\x00R\x06phases\x12<\n" +
 	"\tconflicts\x18, \x01(\v2\x1c.raftboard.v1.ConflictsQueryH\x00R\tconflicts\x123\n" +
@@ -9406,7 +9821,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"watermarks\x129\n" +
 	"\bcitation\x18M \x01(\v2\x1b.raftboard.v1.CitationQueryH\x00R\bcitation\x12-\n" +
 	"\x04plan\x18N \x01(\v2\x17.raftboard.v1.PlanQueryH\x00R\x04plan\x126\n" +
-	"\aarchive\x18O \x01(\v2\x1a.raftboard.v1.ArchiveQueryH\x00R\aarchive\x126\n" +
+	"\aarchive\x18O \x01(\v2\x1a.raftboard.v1.ArchiveQueryH\x00R\aarchive\x120\n" +
+	"\x05desks\x18P \x01(\v2\x18.raftboard.v1.DesksQueryH\x00R\x05desks\x126\n" +
 	"\amembers\x18Z \x01(\v2\x1a.raftboard.v1.MembersQueryH\x00R\amembersB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
@@ -9450,7 +9866,34 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fResultsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\x0f\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\xd0\x01\n" +
+	"\vSearchQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
+	"\x06status\x18\x03 \x01(\tR\x06status\x12\x16\n" +
+	"\x06holder\x18\x04 \x01(\tR\x06holder\x12\x14\n" +
+	"\x05count\x18\x05 \x01(\bR\x05count\x12!\n" +
+	"\foldest_first\x18\x06 \x01(\bR\voldestFirst\x12\x14\n" +
+	"\x05limit\x18\a \x01(\rR\x05limit\x12\x14\n" +
+	"\x05after\x18\b \x01(\tR\x05after\"e\n" +
+	"\fSearchAnswer\x12+\n" +
+	"\x04rows\x18\x01 \x03(\v2\x17.raftboard.v1.SearchRowR\x04rows\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x12\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\xca\x01\n" +
+	"\tSearchRow\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x16\n" +
+	"\x06author\x18\x03 \x01(\tR\x06author\x12\x17\n" +
+	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
+	"\asummary\x18\x05 \x01(\tR\asummary\x12,\n" +
+	"\x05lease\x18\x06 \x01(\v2\x16.raftboard.v1.LeaseRowR\x05lease\x12\x18\n" +
+	"\astalled\x18\a \x01(\bR\astalled\"\"\n" +
+	"\n" +
+	"DesksQuery\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\"7\n" +
+	"\vDesksAnswer\x12\x14\n" +
+	"\x05desks\x18\x01 \x03(\tR\x05desks\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x0f\n" +
 	"\rDescribeQuery\"\f\n" +
 	"\n" +
 	"StatsQuery\"\r\n" +
@@ -9515,7 +9958,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x9f\x11\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x88\x12\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -9543,7 +9986,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x03why\x18! \x01(\v2\x17.raftboard.v1.WhyAnswerH\x00R\x03why\x12.\n" +
 	"\x04diff\x18$ \x01(\v2\x18.raftboard.v1.DiffAnswerH\x00R\x04diff\x121\n" +
 	"\x05queue\x18% \x01(\v2\x19.raftboard.v1.QueueAnswerH\x00R\x05queue\x127\n" +
-	"\aresults\x18& \x01(\v2\x1b.raftboard.v1.ResultsAnswerH\x00R\aresults\x121\n" +
+	"\aresults\x18& \x01(\v2\x1b.raftboard.v1.ResultsAnswerH\x00R\aresults\x124\n" +
+	"\x06search\x18' \x01(\v2\x1a.raftboard.v1.SearchAnswerH\x00R\x06search\x121\n" +
 	"\x05phase\x18( \x01(\v2\x19.raftboard.v1.PhaseAnswerH\x00R\x05phase\x124\n" +
 	"\x06phases\x18) \x01(\v2\x1a.raftboard.v1.PhasesAnswerH\x00R\x06phases\x12=\n" +
 	"\tconflicts\x18, \x01(\v2\x1d.raftboard.v1.ConflictsAnswerH\x00R\tconflicts\x124\n" +
@@ -9563,7 +10007,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"watermarks\x12:\n" +
 	"\bcitation\x18M \x01(\v2\x1c.raftboard.v1.CitationAnswerH\x00R\bcitation\x12.\n" +
 	"\x04plan\x18N \x01(\v2\x18.raftboard.v1.PlanAnswerH\x00R\x04plan\x127\n" +
-	"\aarchive\x18O \x01(\v2\x1b.raftboard.v1.ArchiveAnswerH\x00R\aarchive\x127\n" +
+	"\aarchive\x18O \x01(\v2\x1b.raftboard.v1.ArchiveAnswerH\x00R\aarchive\x121\n" +
+	"\x05desks\x18P \x01(\v2\x19.raftboard.v1.DesksAnswerH\x00R\x05desks\x127\n" +
 	"\amembers\x18Z \x01(\v2\x1b.raftboard.v1.MembersAnswerH\x00R\amembersB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
@@ -10116,7 +10561,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 123)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -10132,167 +10577,172 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*EventsQuery)(nil),        // 11: raftboard.v1.EventsQuery
 	(*QueueQuery)(nil),         // 12: raftboard.v1.QueueQuery
 	(*ResultsQuery)(nil),       // 13: raftboard.v1.ResultsQuery
-	(*DescribeQuery)(nil),      // 14: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),         // 15: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),        // 16: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),          // 17: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),         // 18: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),       // 19: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),          // 20: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),           // 21: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),       // 22: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),          // 23: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),         // 24: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),     // 25: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),        // 26: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),        // 27: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),    // 28: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),   // 29: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),         // 30: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),       // 31: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),          // 32: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),      // 33: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),           // 34: raftboard.v1.ListItem
-	(*ListAnswer)(nil),         // 35: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),         // 36: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),       // 37: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),           // 38: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),        // 39: raftboard.v1.QueueAnswer
-	(*ResultsAnswer)(nil),      // 40: raftboard.v1.ResultsAnswer
-	(*ItemResult)(nil),         // 41: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),       // 42: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),     // 43: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),        // 44: raftboard.v1.StatsAnswer
-	(*SpaceStats)(nil),         // 45: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 46: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 47: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 48: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 49: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 50: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 51: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 52: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 53: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 54: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 55: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 56: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 57: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 58: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 59: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 60: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 61: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 62: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 63: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 64: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 65: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 66: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 67: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 68: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 69: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 70: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 71: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 72: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 73: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 74: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 75: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 76: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 77: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 78: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 79: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 80: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 81: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 82: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 83: raftboard.v1.StatusResponse
-	(*NodeState)(nil),          // 84: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 85: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 86: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 87: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 88: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 89: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 90: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 91: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 92: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 93: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 94: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 95: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 96: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 97: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 98: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 99: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 100: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 101: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 102: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 103: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 104: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 105: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 106: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 107: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 108: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 109: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 110: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 111: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 112: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 113: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 114: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 115: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 116: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 117: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 118: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 119: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 120: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 121: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 122: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 123: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 124: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 125: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 126: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 127: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 128: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 129: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 130: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 131: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 132: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 133: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 134: raftboard.board.v1.Kind
-	(*pb.Execution)(nil),       // 135: raftboard.board.v1.Execution
-	(*pb.Ended)(nil),           // 136: raftboard.board.v1.Ended
-	(*ProjectAnswer)(nil),      // 137: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 138: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 139: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 140: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 141: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 142: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 143: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 144: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 145: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 146: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 147: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 148: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 149: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 150: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 151: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),         // 152: raftboard.board.v1.ItemStatus
-	(*pb.NamespaceCounts)(nil), // 153: raftboard.board.v1.NamespaceCounts
-	(*pb.Event)(nil),           // 154: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 155: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 156: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 157: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 158: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 159: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 160: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 161: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 162: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 163: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 164: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 165: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 166: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 167: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 168: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 169: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 170: raftboard.board.v1.Actor
+	(*SearchQuery)(nil),        // 14: raftboard.v1.SearchQuery
+	(*SearchAnswer)(nil),       // 15: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),          // 16: raftboard.v1.SearchRow
+	(*DesksQuery)(nil),         // 17: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),        // 18: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),      // 19: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),         // 20: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),        // 21: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),          // 22: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),         // 23: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),       // 24: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),          // 25: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),           // 26: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),       // 27: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),          // 28: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),         // 29: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),     // 30: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),        // 31: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),        // 32: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),    // 33: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),   // 34: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),         // 35: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),       // 36: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),          // 37: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),      // 38: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),           // 39: raftboard.v1.ListItem
+	(*ListAnswer)(nil),         // 40: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),         // 41: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),       // 42: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),           // 43: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),        // 44: raftboard.v1.QueueAnswer
+	(*ResultsAnswer)(nil),      // 45: raftboard.v1.ResultsAnswer
+	(*ItemResult)(nil),         // 46: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),       // 47: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),     // 48: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),        // 49: raftboard.v1.StatsAnswer
+	(*SpaceStats)(nil),         // 50: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),           // 51: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),         // 52: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),       // 53: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),           // 54: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),         // 55: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),      // 56: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),        // 57: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),           // 58: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),        // 59: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),    // 60: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),       // 61: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),       // 62: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),        // 63: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),      // 64: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),          // 65: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),             // 66: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),          // 67: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),         // 68: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),     // 69: raftboard.v1.SessionRequest
+	(*Cancel)(nil),             // 70: raftboard.v1.Cancel
+	(*SessionResponse)(nil),    // 71: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),            // 72: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),       // 73: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),      // 74: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),     // 75: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),    // 76: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),        // 77: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),        // 78: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),        // 79: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),         // 80: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),           // 81: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),      // 82: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),     // 83: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),       // 84: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),      // 85: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),          // 86: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),      // 87: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),     // 88: raftboard.v1.StatusResponse
+	(*NodeState)(nil),          // 89: raftboard.v1.NodeState
+	(*NodesRequest)(nil),       // 90: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 91: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 92: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 93: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 94: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 95: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 96: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 97: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 98: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 99: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 100: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 101: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 102: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 103: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 104: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 105: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 106: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 107: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 108: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 109: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 110: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 111: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 112: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 113: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 114: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 115: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 116: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 117: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 118: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 119: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 120: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 121: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 122: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 123: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 124: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 125: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 126: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 127: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 128: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 129: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 130: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 131: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 132: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 133: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 134: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 135: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 136: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 137: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 138: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 139: raftboard.board.v1.Kind
+	(*pb.Execution)(nil),       // 140: raftboard.board.v1.Execution
+	(*pb.Ended)(nil),           // 141: raftboard.board.v1.Ended
+	(*ProjectAnswer)(nil),      // 142: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 143: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 144: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 145: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 146: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 147: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 148: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 149: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 150: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 151: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 152: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 153: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 154: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 155: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 156: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),         // 157: raftboard.board.v1.ItemStatus
+	(*pb.NamespaceCounts)(nil), // 158: raftboard.board.v1.NamespaceCounts
+	(*pb.Event)(nil),           // 159: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 160: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 161: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 162: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 163: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),           // 164: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 165: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 166: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 167: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 168: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 169: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 170: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 171: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 172: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 173: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 174: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 175: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	120, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	121, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	125, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	126, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -10301,229 +10751,235 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	9,   // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	10,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	11,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	14,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	15,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	16,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	23,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	17,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	18,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	19,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	22,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	21,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	20,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	19,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	20,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	21,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	28,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	22,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	23,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	24,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	27,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	26,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	25,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
 	12,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
 	13,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
-	24,  // 22: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	27,  // 23: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	25,  // 24: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	26,  // 25: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	30,  // 26: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	28,  // 27: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	122, // 28: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	123, // 29: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	124, // 30: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	125, // 31: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	126, // 32: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	127, // 33: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	128, // 34: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	129, // 35: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	130, // 36: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	131, // 37: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	132, // 38: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	133, // 39: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	134, // 40: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	135, // 41: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	121, // 42: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 43: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	136, // 44: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	32,  // 45: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	33,  // 46: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	35,  // 47: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	36,  // 48: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	37,  // 49: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	42,  // 50: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	43,  // 51: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	44,  // 52: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	48,  // 53: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	63,  // 54: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	50,  // 55: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	52,  // 56: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	51,  // 57: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	59,  // 58: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	60,  // 59: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	47,  // 60: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	39,  // 61: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	40,  // 62: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	54,  // 63: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	57,  // 64: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	55,  // 65: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	56,  // 66: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	58,  // 67: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	29,  // 68: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	137, // 69: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	138, // 70: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	139, // 71: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	140, // 72: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	141, // 73: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	142, // 74: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	143, // 75: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	144, // 76: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	145, // 77: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	146, // 78: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	147, // 79: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	148, // 80: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	149, // 81: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	150, // 82: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	151, // 83: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	148, // 84: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	151, // 85: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	34,  // 86: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	148, // 87: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	149, // 88: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	151, // 89: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	38,  // 90: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	149, // 91: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	152, // 92: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	153, // 93: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	149, // 94: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	41,  // 95: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	154, // 96: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	155, // 97: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	153, // 98: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	156, // 99: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	157, // 100: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	153, // 101: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	154, // 102: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	158, // 103: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	45,  // 104: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	159, // 105: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 106: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	148, // 107: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	148, // 108: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	46,  // 109: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	49,  // 110: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	160, // 111: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	151, // 112: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	148, // 113: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	151, // 114: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	53,  // 115: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	62,  // 116: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	148, // 117: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	161, // 118: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	162, // 119: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	163, // 120: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	164, // 121: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	54,  // 122: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	165, // 123: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	62,  // 124: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	61,  // 125: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	166, // 126: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	167, // 127: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	149, // 128: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 129: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 130: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	65,  // 131: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	64,  // 132: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 133: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	31,  // 134: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	67,  // 135: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	66,  // 136: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 137: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	134, // 138: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	72,  // 139: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	148, // 140: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	73,  // 141: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	74,  // 142: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	76,  // 143: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	121, // 144: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	68,  // 145: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	69,  // 146: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	75,  // 147: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	154, // 148: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	148, // 149: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	79,  // 150: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	80,  // 151: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	81,  // 152: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	168, // 153: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	160, // 154: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	84,  // 155: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 156: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	49,  // 157: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	84,  // 158: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 159: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	2,   // 160: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	169, // 161: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	170, // 162: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	169, // 163: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	103, // 164: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	169, // 165: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 166: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	169, // 167: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	103, // 168: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	169, // 169: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	169, // 170: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	103, // 171: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	169, // 172: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	120, // 173: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	110, // 174: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	121, // 175: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 176: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	111, // 177: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	121, // 178: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	84,  // 179: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	64,  // 180: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 181: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 182: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	68,  // 183: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	70,  // 184: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	77,  // 185: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	82,  // 186: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	85,  // 187: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	87,  // 188: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	89,  // 189: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	91,  // 190: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	93,  // 191: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	95,  // 192: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	97,  // 193: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	99,  // 194: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	101, // 195: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	104, // 196: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	106, // 197: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	108, // 198: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	110, // 199: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	112, // 200: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	114, // 201: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	118, // 202: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	116, // 203: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	66,  // 204: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 205: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	31,  // 206: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	69,  // 207: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	71,  // 208: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	78,  // 209: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	83,  // 210: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	86,  // 211: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	88,  // 212: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	90,  // 213: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	92,  // 214: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	94,  // 215: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	96,  // 216: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	98,  // 217: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	100, // 218: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	102, // 219: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	105, // 220: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	107, // 221: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	109, // 222: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	111, // 223: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	113, // 224: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	115, // 225: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	119, // 226: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	117, // 227: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	204, // [204:228] is the sub-list for method output_type
-	180, // [180:204] is the sub-list for method input_type
-	180, // [180:180] is the sub-list for extension type_name
-	180, // [180:180] is the sub-list for extension extendee
-	0,   // [0:180] is the sub-list for field type_name
+	14,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
+	29,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	32,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	30,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	31,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	35,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	33,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	127, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	128, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	129, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	130, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	131, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	132, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	133, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	134, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	135, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	136, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	17,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	137, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	138, // 41: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	139, // 42: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	16,  // 43: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	43,  // 44: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	140, // 45: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	126, // 46: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 47: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	141, // 48: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	37,  // 49: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	38,  // 50: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	40,  // 51: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	41,  // 52: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	42,  // 53: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	47,  // 54: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	48,  // 55: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	49,  // 56: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	53,  // 57: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	68,  // 58: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	55,  // 59: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	57,  // 60: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	56,  // 61: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	64,  // 62: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	65,  // 63: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	52,  // 64: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	44,  // 65: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	45,  // 66: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	15,  // 67: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	59,  // 68: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	62,  // 69: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	60,  // 70: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	61,  // 71: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	63,  // 72: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	34,  // 73: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	142, // 74: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	143, // 75: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	144, // 76: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	145, // 77: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	146, // 78: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	147, // 79: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	148, // 80: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	149, // 81: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	150, // 82: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	151, // 83: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	18,  // 84: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	152, // 85: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	153, // 86: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	154, // 87: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	155, // 88: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	156, // 89: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	153, // 90: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	156, // 91: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	39,  // 92: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	153, // 93: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	154, // 94: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	156, // 95: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	43,  // 96: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	154, // 97: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	157, // 98: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	158, // 99: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	154, // 100: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	46,  // 101: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	159, // 102: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	160, // 103: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	158, // 104: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	161, // 105: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	162, // 106: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	158, // 107: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	159, // 108: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	163, // 109: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	50,  // 110: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	164, // 111: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 112: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	153, // 113: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	153, // 114: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	51,  // 115: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	54,  // 116: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	165, // 117: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	156, // 118: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	153, // 119: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	156, // 120: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	58,  // 121: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	67,  // 122: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	153, // 123: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	166, // 124: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	167, // 125: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	168, // 126: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	169, // 127: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	59,  // 128: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	170, // 129: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	67,  // 130: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	66,  // 131: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	171, // 132: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	172, // 133: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	154, // 134: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 135: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 136: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	70,  // 137: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	69,  // 138: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 139: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	36,  // 140: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	72,  // 141: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	71,  // 142: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 143: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	139, // 144: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	77,  // 145: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	153, // 146: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	78,  // 147: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	79,  // 148: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	81,  // 149: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	126, // 150: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	73,  // 151: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	74,  // 152: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	80,  // 153: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	159, // 154: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	153, // 155: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	84,  // 156: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	85,  // 157: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	86,  // 158: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	173, // 159: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	165, // 160: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	89,  // 161: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 162: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	54,  // 163: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	89,  // 164: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 165: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	2,   // 166: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	174, // 167: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	175, // 168: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	174, // 169: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	108, // 170: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	174, // 171: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 172: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	174, // 173: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	108, // 174: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	174, // 175: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	174, // 176: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	108, // 177: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	174, // 178: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	125, // 179: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	115, // 180: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	126, // 181: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 182: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	116, // 183: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	126, // 184: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	89,  // 185: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	69,  // 186: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 187: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 188: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	73,  // 189: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	75,  // 190: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	82,  // 191: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	87,  // 192: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	90,  // 193: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	92,  // 194: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	94,  // 195: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	96,  // 196: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	98,  // 197: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	100, // 198: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	102, // 199: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	104, // 200: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	106, // 201: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	109, // 202: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	111, // 203: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	113, // 204: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	115, // 205: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	117, // 206: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	119, // 207: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	123, // 208: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	121, // 209: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	71,  // 210: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 211: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	36,  // 212: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	74,  // 213: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	76,  // 214: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	83,  // 215: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	88,  // 216: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	91,  // 217: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	93,  // 218: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	95,  // 219: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	97,  // 220: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	99,  // 221: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	101, // 222: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	103, // 223: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	105, // 224: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	107, // 225: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	110, // 226: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	112, // 227: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	114, // 228: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	116, // 229: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	118, // 230: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	120, // 231: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	124, // 232: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	122, // 233: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	210, // [210:234] is the sub-list for method output_type
+	186, // [186:210] is the sub-list for method input_type
+	186, // [186:186] is the sub-list for extension type_name
+	186, // [186:186] is the sub-list for extension extendee
+	0,   // [0:186] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -10552,6 +11008,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Diff)(nil),
 		(*ReadRequest_Queue)(nil),
 		(*ReadRequest_Results)(nil),
+		(*ReadRequest_Search)(nil),
 		(*ReadRequest_Phase)(nil),
 		(*ReadRequest_Phases)(nil),
 		(*ReadRequest_Conflicts)(nil),
@@ -10568,10 +11025,11 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Citation)(nil),
 		(*ReadRequest_Plan)(nil),
 		(*ReadRequest_Archive)(nil),
+		(*ReadRequest_Desks)(nil),
 		(*ReadRequest_Members)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[29].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[34].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -10590,6 +11048,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Diff)(nil),
 		(*ReadResponse_Queue)(nil),
 		(*ReadResponse_Results)(nil),
+		(*ReadResponse_Search)(nil),
 		(*ReadResponse_Phase)(nil),
 		(*ReadResponse_Phases)(nil),
 		(*ReadResponse_Conflicts)(nil),
@@ -10606,24 +11065,25 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Citation)(nil),
 		(*ReadResponse_Plan)(nil),
 		(*ReadResponse_Archive)(nil),
+		(*ReadResponse_Desks)(nil),
 		(*ReadResponse_Members)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[62].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[67].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[64].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[69].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[66].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[67].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[72].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -10631,19 +11091,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[76].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[81].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[95].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   118,
+			NumMessages:   123,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

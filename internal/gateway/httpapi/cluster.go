@@ -13,6 +13,8 @@ func clusterRoutes() group {
 		{method: "GET", path: "/v1/cluster", id: "getCluster", summary: "Show the leader, the nodes and any warnings",
 			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
 				level:int level_held_by:[string] nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]`},
+		{method: "POST", path: "/v1/cluster/step-down", id: "stepDown", summary: "Make the leader hand over to another node (operator)",
+			handler: handle(stepDown), answer: "outcome"},
 	}, shapes: shapes{
 		"Leader":     "node_id name grpc_addr",
 		"Leadership": "term:int node_id time resumed:bool",
@@ -29,4 +31,11 @@ func getCluster(q *request, in *struct {
 	status, err := q.caller.Client.Cluster().Status(q.ctx, in.Local)
 	slices.SortFunc(status.GetNodes(), func(x, y *wirepb.NodeState) int { return strings.Compare(x.GetName(), y.GetName()) })
 	return jsonform.Status(status), err
+}
+
+func stepDown(q *request, in *struct {
+	To string `json:"to" doc:"The name of the next leader. Without it, a repeated request moves the lead again, whatever its Idempotency-Key."`
+}) (jsonform.Object, error) {
+	_, err := q.caller.Client.Cluster().StepDown(q.ctx, in.To)
+	return jsonform.Obj("outcome", "ok"), err
 }

@@ -22,6 +22,8 @@ func queueRoutes() group {
 			handler: handle(reopenItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/unpark", id: "unparkItems", summary: "Make parked items claimable again",
 			handler: handle(unparkItems), answer: requeued},
+		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Make delayed items claimable now",
+			handler: handle(retryItems), answer: requeued},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim]"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",

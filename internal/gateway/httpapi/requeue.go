@@ -22,45 +22,58 @@ const requeueAtOnce = 32
 
 // itemSelection names the items that go back into the queue.
 type itemSelection struct {
-	Key string `json:"key" doc:"One item, instead of a filter."`
+	Key        string  `json:"key" doc:"One item, instead of a filter."`
+	Generation *uint64 `json:"if_generation" doc:"Change the item only if it still has this generation."`
 	itemFilter
 }
 
 type itemFilter struct {
 	Pattern string  `json:"pattern" doc:"All matching items that are in the state that the route ends."`
 	Holder  string  `json:"holder" doc:"Only what this principal holds or has completed."`
+	Text    string  `json:"text" doc:"Only items that GET /search finds by this text."`
 	Expect  *uint64 `json:"expect" doc:"How many items you expect to match. With another count, nothing changes."`
 	DryRun  bool    `json:"dry_run" doc:"Only count."`
 }
 
 func releaseItems(q *request, in *struct {
 	itemSelection
-	Reason string `json:"reason" doc:"The next claimant is told this."`
+	Reason  string `json:"reason" doc:"The next claimant is told this."`
+	Stalled bool   `json:"stalled" doc:"With a pattern: only items with less than half of their lease left."`
 }) (jsonform.Object, error) {
-	return in.requeue(q, boardpb.LeaseState_LEASE_STATE_HELD, func(key string) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: key, Reason: in.Reason}}}
+	state := "held"
+	if in.Stalled {
+		state = "stalled"
+	}
+	return in.requeue(q, state, func(key string, generation *uint64) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: key, IfGeneration: generation, Reason: in.Reason}}}
 	})
 }
 
 func reopenItems(q *request, in *itemSelection) (jsonform.Object, error) {
-	return in.requeue(q, boardpb.LeaseState_LEASE_STATE_DONE, func(key string) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: key}}}
+	return in.requeue(q, "done", func(key string, generation *uint64) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: key, IfGeneration: generation}}}
 	})
 }
 
 func unparkItems(q *request, in *itemSelection) (jsonform.Object, error) {
-	return in.requeue(q, boardpb.LeaseState_LEASE_STATE_PARKED, func(key string) *boardpb.Command {
-		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key}}}
+	return in.requeue(q, "parked", func(key string, generation *uint64) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key, IfGeneration: generation}}}
+	})
+}
+
+func retryItems(q *request, in *itemSelection) (jsonform.Object, error) {
+	return in.requeue(q, "delayed", func(key string, generation *uint64) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key, IfGeneration: generation, Delayed: true}}}
 	})
 }
 
 // requeue sends a command for each selected item that is in a state.
-func (in itemSelection) requeue(q *request, state boardpb.LeaseState, command func(key string) *boardpb.Command) (jsonform.Object, error) {
+func (in itemSelection) requeue(q *request, state string, command func(key string, generation *uint64) *boardpb.Command) (jsonform.Object, error) {
 	switch {
-	case in.Key != "" && in.itemFilter == itemFilter{}:
-		o, err := written(q.board.Do(q.ctx, command(in.Key)))
+	case in.Key != "" && state != "stalled" && in.itemFilter == itemFilter{}:
+		o, err := written(q.board.Do(q.ctx, command(in.Key, in.Generation)))
 		return append(o, jsonform.Obj("count", 1)...), err
-	case in.Key != "" || in.Pattern == "":
+	case in.Key != "" || in.Generation != nil || in.Pattern == "":
 		return nil, badRequest("key", `send {"key":…}, or {"pattern":…,"expect":N}`, "the body must have either a key or a filter with a pattern")
 	case in.Expect == nil && !in.DryRun:
 		return nil, badRequest("expect", `ask for the count with "dry_run":true`, "a filter needs expect, the number of items that it should match")
@@ -89,15 +102,15 @@ func (in itemSelection) requeue(q *request, state boardpb.LeaseState, command fu
 	return o, sendForEach(q, items, command)
 }
 
-func (in itemFilter) list(q *request, state boardpb.LeaseState) (items []*boardpb.Lease, err error) {
+func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, err error) {
 	for after := ""; ; {
-		page, err := lease.Paced(q.ctx, func() (*wirepb.LeasesAnswer, error) {
-			query := &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: in.Holder, States: []boardpb.LeaseState{state}, Limit: 1000, After: after}
-			page, _, err := q.board.Leases(q.ctx, query, client.ReadOptions{})
+		page, err := lease.Paced(q.ctx, func() (*wirepb.SearchAnswer, error) {
+			query := &wirepb.SearchQuery{Pattern: in.Pattern, Holder: in.Holder, Text: in.Text, Status: state, Limit: 1000, After: after}
+			page, _, err := q.board.Search(q.ctx, query, client.ReadOptions{})
 			return page, err
 		})
-		for _, row := range page.GetLeases() {
-			items = append(items, row.Lease)
+		for _, row := range page.GetRows() {
+			items = append(items, row.Lease.Lease)
 		}
 		if after = page.GetNext(); after == "" {
 			return items, err
@@ -108,11 +121,11 @@ func (in itemFilter) list(q *request, state boardpb.LeaseState) (items []*boardp
 // markFirstTry lets one idempotency key cover any number of items. Under that key it opens a loop
 // whose label says whether the count was as expected. A retry learns the first try's verdict from
 // which of the two labels the board accepts, and its revision from the replayed answer.
-func (in itemFilter) markFirstTry(q *request, state boardpb.LeaseState, expected bool) (verdict bool, mark *boardpb.Result, err error) {
+func (in itemFilter) markFirstTry(q *request, state string, expected bool) (verdict bool, mark *boardpb.Result, err error) {
 	if q.idempotencyKey == "" {
 		return expected, nil, nil
 	}
-	digest := sha256.Sum256(fmt.Appendf(nil, "%d %q %q %d", state, in.Pattern, in.Holder, *in.Expect))
+	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q %d", state, in.Pattern, in.Text, in.Holder, *in.Expect))
 	for _, verdict = range []bool{expected, !expected} {
 		op := &boardpb.LoopOpen{TtlMs: 1, Label: fmt.Sprintf("requeue %.8x, count as expected: %t", digest, verdict)}
 		mark, err = q.bulkStep(q.idempotencyKey, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
@@ -130,17 +143,20 @@ func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([
 		return got.GetLoop(), err
 	})
 	return slices.DeleteFunc(items, func(l *boardpb.Lease) bool { // partial work also gives a lease a new revision
-		return l.Rev > mark.Rev && max(l.AcquiredTMs, l.EndedTMs) >= first.GetOpenedTMs()
+		return l.Rev > mark.Rev && (l.Attempts == 0 || max(l.AcquiredTMs, l.EndedTMs) >= first.GetOpenedTMs())
 	}), err
 }
 
-// sendForEach stops at the first refusal. It skips an item that has left its state meanwhile.
-func sendForEach(q *request, items []*boardpb.Lease, command func(key string) *boardpb.Command) error {
+// sendForEach stops at the first refusal. It skips an item that has left its state or changed hands meanwhile.
+func sendForEach(q *request, items []*boardpb.Lease, command func(key string, generation *uint64) *boardpb.Command) error {
 	var changed atomic.Bool
 	send := func(l *boardpb.Lease) error {
-		for {
-			_, err := q.bulkStep("", command(l.Key))
+		for generation := &l.Generation; ; {
+			_, err := q.bulkStep("", command(l.Key, generation))
 			switch {
+			case errors.Is(err, client.ErrNotActive) && generation != nil:
+				generation = nil // feature level 1 can check only the state
+				continue
 			case errors.Is(err, client.ErrLimitRequests) && changed.Load() && q.ctx.Err() == nil:
 				continue // the other items have used up the caller's rate
 			case errors.Is(err, client.ErrWrongState), errors.Is(err, client.ErrNotFound):

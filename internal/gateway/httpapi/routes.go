@@ -15,6 +15,7 @@ func (a *api) groups() []group {
 		loopRoutes(),
 		hookRoutes(),
 		keyRoutes(),
+		searchRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

@@ -14,6 +14,8 @@ func transcriptRoutes() group {
 			handler: handle(postMessage), answer: "Result"},
 		{method: "GET", path: onTranscript, id: "getConversation", summary: "Read the newest messages of a desk or a thread",
 			handler: handle(getConversation), answer: "rev:int messages:[Message] truncation oldest_included:int token? text?"},
+		{method: "GET", path: onTranscript + "/desks", id: "listDesks", summary: "List the desks that have messages",
+			handler: handle(listDesks), answer: "rev:int desks:[string] next?"},
 		{method: "GET", path: onTranscript + "/threads", id: "listThreads", summary: "List the threads that were answered last",
 			handler: handle(listThreads), answer: "rev:int threads:[Thread] next?:int"},
 		{method: "GET", path: onTranscript + "/citations/{sequence}", id: "resolveCitation", summary: "Look up a cited message",
@@ -94,6 +96,16 @@ func getConversation(q *request, in *struct {
 		Raw: in.Raw, Sidecar: in.Sidecar, Text: in.Fenced, Nonce: in.Nonce}
 	got, read, err := q.board.Project(q.ctx, query, q.pastOptions(in.readingPast))
 	return jsonform.Conversation(read.Rev, got), err
+}
+
+func listDesks(q *request, in *struct {
+	After string `query:"after" doc:"The value of next on the previous page."`
+	reading
+}) (jsonform.Object, error) {
+	got, read, err := q.board.Desks(q.ctx, in.After, q.readOptions(in.reading))
+	o := jsonform.Obj("rev", read.Rev, "desks", append([]string{}, got.GetDesks()...))
+	o.AddSet("next", got.GetNext())
+	return o, err
 }
 
 func listThreads(q *request, in *struct {

@@ -1,0 +1,182 @@
+package board
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const maxSearchText = 256
+
+// SearchFilter says which keys Search finds. An empty field does not restrict.
+type SearchFilter struct {
+	Pattern     string
+	Text        string // in the key, a kept version or the reason of the last failure, in any letter case
+	Status      string // the word of an ItemStatus, "stalled" or "retrying"
+	Holder      string
+	Count       bool // count all matches, instead of stopping at the end of the page
+	OldestFirst bool // return the items that were claimed longest ago, in one page
+	Limit       uint32
+	After       string
+}
+
+// Match is a key that Search found. It has an entry, a lease or both.
+type Match struct {
+	Key   string
+	Entry *boardpb.Entry
+	LeaseRow
+	Stalled bool
+}
+
+// Matches is a page of a search. It is only empty if nothing more matches.
+type Matches struct {
+	Rows  []Match
+	Total uint64 // with Count
+	Next  string
+}
+
+// Search finds keys and items in the order of their keys. Its time is linear in what it looks at.
+func Search(b *state.Board, f SearchFilter) (out Matches, r *boardpb.Result) {
+	s, r := newSearch(b, f)
+	if r != nil {
+		return out, r
+	}
+	page, from := newPage(f.Limit, listDefault, listMax), start(s.pattern, f.After)
+	if f.Count {
+		from = s.pattern.Prefix()
+	}
+	var oldest []*boardpb.Lease
+	s.walk(from, func(key string, l *boardpb.Lease) bool {
+		if f.Count {
+			out.Total++
+		}
+		switch {
+		case f.OldestFirst:
+			if i, _ := slices.BinarySearchFunc(oldest, l, claimedEarlier); i < page.most {
+				oldest = slices.Insert(oldest[:min(len(oldest), page.most-1)], i, l)
+			}
+		case key <= f.After, out.Next != "":
+		default:
+			if m := s.match(key); page.fits(proto.Size(m.Lease)) {
+				out.Rows = append(out.Rows, m)
+			} else {
+				out.Next = out.Rows[len(out.Rows)-1].Key
+			}
+		}
+		return f.Count || out.Next == ""
+	})
+	for _, l := range oldest {
+		if !page.fits(proto.Size(l)) {
+			break
+		}
+		out.Rows = append(out.Rows, s.match(l.Key))
+	}
+	return out, nil
+}
+
+func claimedEarlier(a, b *boardpb.Lease) int {
+	return cmp.Or(cmp.Compare(a.AcquiredTMs, b.AcquiredTMs), strings.Compare(a.Key, b.Key))
+}
+
+// search is a filter that was checked.
+type search struct {
+	SearchFilter
+	b       *state.Board
+	pattern state.Pattern
+	status  boardpb.ItemStatus
+}
+
+func newSearch(b *state.Board, f SearchFilter) (s *search, r *boardpb.Result) {
+	s = &search{SearchFilter: f, b: b, status: boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(f.Status)])}
+	s.Text = strings.ToLower(f.Text)
+	if f.Status == "stalled" {
+		s.status = boardpb.ItemStatus_ITEM_STATUS_HELD
+	}
+	switch {
+	case s.status == 0 && f.Status != "" && f.Status != "retrying":
+		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, parked and done", clip(f.Status))
+	case len(f.Text) > maxSearchText:
+		r = bad("text", "%d bytes; at most %d", len(f.Text), maxSearchText)
+	case f.OldestFirst && (f.Status == "" || f.After != ""):
+		r = bad("oldest_first", "it needs a status, and has no further pages")
+	case f.After != "" && state.CheckKey(f.After) != "":
+		r = checkAfter(state.CheckKey(f.After))
+	case f.Status != "" && f.Pattern != "":
+		s.pattern, _, r = itemPattern(b, f.Pattern)
+	default:
+		s.pattern, r = readPattern(b, cmp.Or(f.Pattern, "**"))
+	}
+	return s, r
+}
+
+// walk calls each for the matches. It passes their leases only if the filter names a status or a holder.
+func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool) {
+	prefix := s.pattern.Prefix()
+	item := func(key string, l *boardpb.Lease) bool {
+		matches := s.pattern.Match(key) && (s.Holder == "" || l.Owner == s.Holder) &&
+			(s.Status != "stalled" || s.stalled(l)) && (s.Status != "retrying" || retrying(l)) &&
+			(s.Text == "" || s.hasText(key, s.b.Key(key)) || s.contains(l.Reason))
+		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
+	}
+	switch {
+	case s.status != 0:
+		s.b.ItemsWithStatus(s.status, from, item)
+	case s.Status != "" || s.Holder != "":
+		s.b.Leases(from, item)
+	default:
+		s.b.Keys(from, func(key string, k *state.Key) bool {
+			matches := !k.Newest().Deleted && s.pattern.Match(key) &&
+				(s.Text == "" || s.hasText(key, k) || s.contains(s.b.Lease(key).GetReason()))
+			return strings.HasPrefix(key, prefix) && (!matches || each(key, nil))
+		})
+	}
+}
+
+// stalled reports a lease with less than half of its time left. Its holder should have renewed it after a third.
+func (s *search) stalled(l *boardpb.Lease) bool {
+	late := func(expires int64) bool { return expires-s.b.T() < l.DurationMs/2 }
+	return l.GetState() == held && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
+}
+
+func retrying(l *boardpb.Lease) bool {
+	return l.Posted && (l.State == free && l.Attempts > 0 || l.State == held && l.Attempts > 1)
+}
+
+func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }
+
+func (s *search) hasText(key string, k *state.Key) bool {
+	return s.contains(key) || k != nil && slices.ContainsFunc(k.Versions(), func(e *boardpb.Entry) bool {
+		return s.contains(string(e.Value)) || s.contains(e.Summary) || s.containsEscaped(e.Value)
+	})
+}
+
+// containsEscaped looks at the decoded strings of a value, since many encoders write é as \u00e9.
+func (s *search) containsEscaped(value []byte) bool {
+	if bytes.IndexByte(value, '\\') < 0 {
+		return false
+	}
+	decoder := json.NewDecoder(bytes.NewReader(value))
+	decoder.UseNumber()
+	for token, err := decoder.Token(); err == nil; token, err = decoder.Token() {
+		if text, ok := token.(string); ok && s.contains(text) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *search) match(key string) Match {
+	l := s.b.Lease(key)
+	m := Match{Key: key, LeaseRow: leaseRow(s.b, l), Stalled: s.stalled(l)}
+	if k := s.b.Key(key); k != nil && !k.Newest().Deleted {
+		m.Entry = k.Newest()
+	}
+	return m
+}

@@ -1,0 +1,70 @@
+package httpapi
+
+import (
+	"time"
+
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func searchRoutes() group {
+	return group{name: "search", about: "Finding keys and items, and watching their numbers.", routes: []route{
+		{method: "GET", path: onBoard + "/search", id: "search", summary: "Find keys and items by text, status or holder",
+			handler: handle(search), answer: "rev:int matches:[Match] total?:int next?"},
+		{method: "GET", path: onBoard + "/counts", id: "getCounts", summary: "Count the items of each queue, in constant time",
+			handler: handle(getCounts), answer: "rev:int incarnation time:time closed:bool bytes:int max_bytes:int completes:int without:[string] queues:[Counts]"},
+	}, shapes: shapes{"Match": "key version?:int author? time?:time summary? claim?:Claim stalled?:bool"}}
+}
+
+func search(q *request, in *struct {
+	itemPage
+	Pattern     string `query:"pattern" doc:"The default is every key."`
+	Text        string `query:"text" doc:"Up to 256 bytes to find, in any letter case, in the key, a kept version or the reason of the last failure."`
+	Status      string `query:"status" enum:"ready delayed blocked held stalled retrying parked done" doc:"A stalled item is held with less than half of its lease left. A retrying one is unfinished after an earlier attempt."`
+	Holder      string `query:"holder" doc:"Only what this principal holds or has completed."`
+	Count       bool   `query:"count" doc:"Add the total of all pages."`
+	OldestFirst bool   `query:"oldest_first" doc:"Return one page with the items of a status that were claimed longest ago."`
+}) (jsonform.Object, error) {
+	found, read, err := q.board.Search(q.ctx, &wirepb.SearchQuery{Pattern: in.Pattern, Text: in.Text, Status: in.Status, Holder: in.Holder,
+		Count: in.Count, OldestFirst: in.OldestFirst, Limit: in.Limit, After: in.After}, q.readOptions(in.reading))
+	o := jsonform.Obj("rev", read.Rev, "matches", jsonform.Each(found.GetRows(), q.matchJSON))
+	if in.Count {
+		o.Add("total", found.GetTotal())
+	}
+	o.AddSet("next", found.GetNext())
+	return o, err
+}
+
+func (q *request) matchJSON(row *wirepb.SearchRow) jsonform.Object {
+	o := jsonform.Obj("key", row.Key)
+	o.AddSet("version", row.Version)
+	o.AddSet("author", row.Author)
+	o.AddSet("time", jsonform.Time(row.WallMs))
+	o.AddSet("summary", row.Summary)
+	if row.Lease != nil {
+		o.Add("claim", q.claimJSON(row.Lease))
+	}
+	o.AddSet("stalled", row.Stalled)
+	return o
+}
+
+func getCounts(q *request, in *reading) (jsonform.Object, error) {
+	board, read, err := q.board.Describe(q.ctx, q.readOptions(*in))
+	if err != nil {
+		return nil, err
+	}
+	head := board.GetHead()
+	settings, queues, without := jsonform.EffectiveSettings(head.GetSettings()), []jsonform.Object{}, []string{}
+	for i, space := range settings.GetNamespaces() {
+		if jsonform.ModeWord(space.Mode) == "leased" {
+			queues = append(queues, jsonform.Counts(board.Counts[i]))
+		}
+	}
+	for _, feature := range settings.GetWithout() {
+		without = append(without, jsonform.EnumWord(feature.String(), "SURFACE_"))
+	}
+	// The board's own clock stands still while nothing happens, so the time is the node's.
+	return jsonform.Obj("rev", read.Rev, "incarnation", head.GetIncarnation(), "time", jsonform.Time(time.Now().UnixMilli()),
+		"closed", head.GetClosedRev() > 0, "bytes", head.GetLiveBytes(), "max_bytes", settings.GetMaxBoardBytes(),
+		"completes", head.GetCounters().GetCompletes(), "without", without, "queues", queues), nil
+}
