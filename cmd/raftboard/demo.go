@@ -35,6 +35,7 @@ func (a *app) demoCommand() *cobra.Command {
 	c.Flags().StringVar(&o.Auth, "auth", transport.AuthOff, "token: each worker brings one, which takes --tls; off: they state their names")
 	c.Flags().BoolVar(&o.Keep, "keep", false, "keep data directories and logs, and say where")
 	c.Flags().BoolVar(&interactive, "interactive", false, "you break things: k, r, w, q")
+	c.Flags().BoolVar(&o.UI, "ui", false, "watch failovers in the dashboard, at a slow pace and until Ctrl-C; nothing is counted")
 	c.Flags().StringVar(&o.Inject, "inject", "", "break a promise on purpose: double or loss; the demo must fail")
 	return c
 }
@@ -48,6 +49,9 @@ func (a *app) demo(ctx context.Context, o demo.Options, interactive bool) error 
 	o.Say, o.Progress = talk.say, talk.progress
 	if err := o.Validate(); err != nil {
 		return exitcode.Usagef("raftboard demo --help", "%v", err)
+	}
+	if interactive && o.UI {
+		return exitcode.Usagef("raftboard demo --ui", "--ui breaks things by itself, so it does not go with --interactive")
 	}
 	if interactive {
 		if !a.stdinTerminal {
@@ -65,6 +69,9 @@ func (a *app) demo(ctx context.Context, o demo.Options, interactive bool) error 
 	talk.clear()
 	if talk.restore != nil {
 		talk.restore()
+	}
+	if o.UI && ctx.Err() != nil {
+		return nil // Ctrl-C is its regular end
 	}
 	if err != nil {
 		return err

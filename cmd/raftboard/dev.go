@@ -63,6 +63,7 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 			return // a signal, or the node failed: serve says which
 		}
 		if s.HTTPAddr() != "" {
+			a.warn("The dashboard is at %s", dashboardURL(cfg, s.HTTPAddr()))
 			a.warn("HTTP is at http://%[1]s, MCP at http://%[1]s/mcp", s.HTTPAddr())
 		}
 		endpoint := ""

@@ -249,7 +249,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 		return startError(err)
 	}
 	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", cfg.TLS.Cert != "",
-		"version", cfg.Version, "http", s.HTTPAddr())
+		"version", cfg.Version, "http", s.HTTPAddr(), "dashboard", dashboardURL(cfg, s.HTTPAddr()))
 	sd.say("READY=1", "STATUS=serving on "+s.GRPCAddr())
 	signals.of(s)
 	if up != nil {

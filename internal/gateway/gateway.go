@@ -9,6 +9,7 @@ import (
 	"raftboard/internal/gateway/httpapi"
 	"raftboard/internal/gateway/mcp"
 	"raftboard/internal/gateway/problem"
+	"raftboard/internal/gateway/ui"
 	"raftboard/internal/inprocess"
 )
 
@@ -35,6 +36,9 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff") // no browser may take an agent's text for a page
 	if refused := g.checkOrigin(r); refused != nil {
 		refuseUnread(w, r, refused)
+		return
+	}
+	if ui.Serve(w, r) {
 		return
 	}
 	if r.Method == http.MethodGet && r.URL.Path == "/openapi.json" && r.ContentLength == 0 {

@@ -23,6 +23,7 @@ type Options struct {
 	Auth    string // "token": every worker has one, which takes TLS; "off": they state their names
 	Keep    bool   // leave nodes' data and logs behind
 	Inject  string // "", "double" or "loss": break a promise on purpose
+	UI      bool   // run slowly beside the dashboard until the context ends, without a report
 	Binary  string // this program
 
 	Say      func(who, what string)             // an event worth a line
@@ -41,6 +42,8 @@ func (o *Options) Validate() error {
 		return errors.New("--auth token takes --tls: a token is sent over TLS alone")
 	case o.Auth != "" && o.Auth != transport.AuthToken && o.Auth != transport.AuthOff:
 		return fmt.Errorf("--auth %q is neither token nor off", o.Auth)
+	case o.UI && (o.TLS || o.Inject != ""):
+		return errors.New("--ui goes with neither --tls nor --inject: a browser would not trust the certificates, and nothing is counted")
 	case o.Inject != "" && o.Inject != "double" && o.Inject != "loss":
 		return fmt.Errorf("--inject %q is neither double nor loss", o.Inject)
 	}
@@ -98,6 +101,9 @@ func Run(ctx context.Context, o Options) (r *Report, err error) {
 	if err := d.startNodes(ctx); err != nil {
 		return nil, err
 	}
+	if o.UI {
+		return nil, d.tour(ctx)
+	}
 	if err := d.startWorkers(ctx); err != nil {
 		return nil, err
 	}
@@ -141,6 +147,10 @@ func (d *demo) prepare(ctx context.Context) error {
 	if len(d.names) <= smallSet {
 		d.atOnce = 1
 	}
+	if d.o.UI {
+		d.atOnce, d.pace = 1, tourPace
+		return nil
+	}
 	if d.o.Keys != nil {
 		d.atOnce, d.pace = 1, interactivePace
 		return nil
@@ -178,7 +188,7 @@ func syncRate(dir string) (float64, error) {
 // startNodes starts the cluster and sets the grace.
 func (d *demo) startNodes(ctx context.Context) error {
 	var err error
-	d.cluster, err = localcluster.Start(ctx, localcluster.Options{Binary: d.o.Binary, Dir: d.home, Nodes: d.o.Nodes, TLS: d.o.TLS, Auth: d.o.Auth, As: "demo", Say: d.o.Say})
+	d.cluster, err = localcluster.Start(ctx, localcluster.Options{Binary: d.o.Binary, Dir: d.home, Nodes: d.o.Nodes, TLS: d.o.TLS, Auth: d.o.Auth, As: "demo", Say: d.o.Say, HTTP: d.o.UI})
 	if err != nil {
 		return err
 	}

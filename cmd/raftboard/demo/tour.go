@@ -1,0 +1,114 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"raftboard/client"
+	"raftboard/deploy/localcluster"
+)
+
+// The tour is slow enough to follow in the dashboard.
+const (
+	tourPace  = 2 * time.Second  // for one item
+	tourPause = 12 * time.Second // before each step
+)
+
+// tour keeps the workers busy, and breaks and mends things in turn until ctx ends. It judges nothing,
+// because the viewer may reopen items and so have them done twice.
+func (d *demo) tour(ctx context.Context) error {
+	if err := d.parkOne(ctx); err != nil {
+		return err
+	}
+	if err := d.startWorkers(ctx); err != nil {
+		return err
+	}
+	d.o.Say("demo", "open the dashboard at http://"+d.cluster.Nodes[0].HTTP+"/ui/ and watch; Ctrl-C ends the demo")
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return d.postInBursts(ctx) })
+	group.Go(func() error { return d.breakAndMend(ctx) })
+	return group.Wait()
+}
+
+// parkOne gives the viewer something to do.
+func (d *demo) parkOne(ctx context.Context) error {
+	if err := d.poster.one(ctx); err != nil {
+		return err
+	}
+	lease, result, err := d.poster.loop.Claim(ctx, itemKey(1), client.ClaimOptions{})
+	if err != nil {
+		return err
+	}
+	if lease == nil {
+		return fmt.Errorf("claiming %s: %v", itemKey(1), result)
+	}
+	_, err = lease.Park(ctx, "the demo parked this item for you to unpark")
+	return err
+}
+
+func (d *demo) postInBursts(ctx context.Context) error {
+	for rest(ctx, 5*pollEvery) == nil {
+		done, err := d.countDone(ctx)
+		if err != nil || d.poster.posted()-done > 3*d.o.Workers {
+			continue // a node that was just killed gives no count
+		}
+		if done > maxFiles {
+			return fmt.Errorf("the demo stops after %d items, before its board is full; start it again", maxFiles)
+		}
+		if err := d.poster.upTo(ctx, done+15*d.o.Workers); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (d *demo) breakAndMend(ctx context.Context) error {
+	var victim *localcluster.Node
+	steps := []struct {
+		announcement string
+		run          func() error
+	}{
+		{"the leader is killed, and the work goes on", func() (err error) {
+			victim, err = d.killLeaderButNotDashboard(ctx)
+			return err
+		}},
+		{"the killed node returns and catches up", func() error { return d.cluster.Restart(victim) }},
+		{"a worker is killed and replaced; its item stalls, and another worker takes it", func() error {
+			w := d.workers[len(d.workers)-d.o.Workers]
+			w.Kill()
+			d.o.Say(w.Name, "killed")
+			_, err := d.startWorker(ctx)
+			return err
+		}},
+	}
+	for {
+		for _, step := range steps {
+			d.o.Say("next", fmt.Sprintf("in %v %s", tourPause, step.announcement))
+			if err := rest(ctx, tourPause); err != nil {
+				return err
+			}
+			if err := step.run(); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (d *demo) killLeaderButNotDashboard(ctx context.Context) (*localcluster.Node, error) {
+	watched := d.cluster.Nodes[0]
+	err := d.cluster.Await(ctx, faultWithin, watched.Name+" did not hand over the lead", func() bool {
+		leader, err := d.cluster.Leader(ctx)
+		if leader == watched {
+			d.o.Say(watched.Name, "serves your dashboard, so it hands over the lead first")
+			_, _ = d.cluster.Client.Cluster().StepDown(ctx, d.cluster.Nodes[1].Name) // the next round shows whether it did
+		}
+		return err == nil && leader != watched
+	})
+	if err != nil {
+		return nil, err
+	}
+	return d.cluster.KillLeader(ctx)
+}

@@ -1,0 +1,99 @@
+// Calls to the node. The token stays in this tab's storage and travels only in a header.
+
+const READ_TIMEOUT_MS = 8000; // longer than a node waits for a majority
+const STREAM_SILENCE_MS = 45000;
+
+/** A refusal by the node. The status is 0 if the node did not answer. */
+export class Problem extends Error {
+  /** @param {number} status @param {{detail?: string, title?: string, hint?: string, code?: string, oldest_rev?: number}} body */
+  constructor(status, body) {
+    super(body.detail || body.title);
+    this.status = status;
+    this.body = body;
+  }
+}
+
+/** @param {unknown} error */
+export const asProblem = (error) => (error instanceof Problem ? error : new Problem(-1, { detail: String(error) }));
+
+export const token = () => sessionStorage.getItem("token");
+
+/** Starts the page afresh, so that nothing of the previous user remains. @param {string} [value] */
+export function switchToken(value) {
+  sessionStorage.clear();
+  if (value) sessionStorage.setItem("token", value);
+  location.reload();
+}
+
+/** @param {Params} params */
+export function queryString(params) {
+  const pairs = Object.entries(params).flatMap(([name, value]) => [value || []].flat().map((v) => [name, String(v)]));
+  return pairs.length ? `?${new URLSearchParams(pairs)}`.replaceAll("%2F", "/") : "";
+}
+
+/** @param {string} board @param {string} path A path of the board, or with a leading slash one under /v1. */
+export function urlOf(board, path) {
+  const segments = path.startsWith("/") ? path.slice(1).split("/") : ["boards", board, ...path.split("/")];
+  // The browser would resolve these, and a link could then choose another route.
+  if (segments.some((s) => s === "." || s === "..")) throw new Problem(400, { detail: "a name cannot be . or .." });
+  return new URL(`../v1/${segments.map(encodeURIComponent).join("/")}`, location.href).href;
+}
+
+/** Parses JSON without rounding numbers such as 64-bit ids. @param {string} text */
+export function parse(text) {
+  const { rawJSON } = /** @type {{rawJSON?: (text: string) => unknown}} */ (JSON);
+  /** @type {(key: string, value: unknown, context?: {source?: string}) => unknown} */
+  const keepDigits = (_, value, context) =>
+    typeof value === "number" && rawJSON && context?.source && context.source !== String(value) ? rawJSON(context.source) : value;
+  return JSON.parse(text, keepDigits);
+}
+
+/** @param {string} url @param {RequestInit} init */
+const send = (url, init) =>
+  fetch(url, { ...init, cache: "no-store", headers: { ...(token() ? { Authorization: `Bearer ${token()}` } : {}), ...init.headers } });
+
+/** @param {string} url @param {RequestInit} init */
+async function call(url, init) {
+  try {
+    const response = await send(url, init);
+    const body = parse(await response.text()); // fails on a proxy's error page, which also means that the node is gone
+    if (!response.ok) throw new Problem(response.status, body);
+    return body;
+  } catch (error) {
+    const hint = init.method && "the action may still have happened, so look before you repeat it";
+    throw error instanceof Problem ? error : new Problem(0, { detail: "the node did not answer", hint });
+  }
+}
+
+/** @param {string} board @param {AbortSignal[]} signals @returns {Get} */
+export const reader =
+  (board, ...signals) =>
+  async (path, params = {}) =>
+    call(urlOf(board, path) + queryString(params), { signal: AbortSignal.any([...signals, AbortSignal.timeout(READ_TIMEOUT_MS)]) });
+
+/** Changes a board, unless it was replaced after the user saw it. @param {Session} session @param {string} path @param {object} body */
+export const post = ({ board, counts }, path, body) =>
+  call(urlOf(board, path), {
+    method: "POST",
+    body: JSON.stringify(body),
+    headers: counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {},
+  });
+
+/**
+ * Calls `changed` when an event stream opens and when events arrive, until it ends. EventSource cannot send a token.
+ * @param {string} url @param {AbortSignal} signal @param {() => void} changed
+ */
+export async function watch(url, signal, changed) {
+  const response = await send(url, { signal, headers: { Accept: "text/event-stream" } });
+  if (!response.ok || !response.body) return;
+  changed();
+  const chunks = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ""; ; ) {
+    const silence = setTimeout(() => chunks.cancel(), STREAM_SILENCE_MS);
+    const { value, done } = await chunks.read().finally(() => clearTimeout(silence));
+    if (done) return;
+    const messages = (rest + value).split("\n\n");
+    rest = messages.pop() ?? "";
+    if (messages.some((message) => message.startsWith("id:"))) changed(); // bookmarks and comments begin otherwise
+  }
+}

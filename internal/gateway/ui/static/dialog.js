@@ -1,0 +1,58 @@
+// Every change goes through one dialog. It keeps what the user saw when they clicked, while the screen behind it moves on.
+import { asProblem } from "./api.js";
+import { refreshAll, useSession } from "./live.js";
+import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
+import { html, problem, submitting } from "./widgets.js";
+
+/** @param {{question: Question, onClose: (message?: string) => void}} props */
+export function Dialog({ question: { title, body, verb, run }, onClose }) {
+  const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
+  const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const confirm = submitting(async (form) => {
+    setState({ busy: true });
+    try {
+      const message = await run?.(form);
+      dialog.current?.close();
+      onClose(message);
+    } catch (caught) {
+      setState({ error: asProblem(caught) });
+      if (!dialog.current) onClose(`${verb} failed: ${asProblem(caught).message}`); // the user did not wait
+    }
+    refreshAll();
+  });
+  const outdated = error?.status === 409 || error?.status === 410;
+  return html`<dialog ref=${dialog} aria-labelledby="question" onClose=${() => onClose()}><form onSubmit=${confirm}>
+    <h2 id="question">${title}</h2>
+    ${body}
+    ${
+      outdated
+        ? html`<p class="notice warn" role="alert"><b>The board's present state does not allow this. Close this dialog and look again.</b>
+      <span>${error.message}</span></p>`
+        : error && problem(error)
+    }
+    <footer>
+      <button type="button" onClick=${() => dialog.current?.close()}>${run && !busy && !outdated ? "Cancel" : "Close"}</button>
+      ${run && !outdated && html`<button class="primary" disabled=${busy}>${busy ? "Working…" : verb}</button>`}
+    </footer>
+  </form></dialog>`;
+}
+
+/**
+ * A button that asks for confirmation. Without one of the roles it explains that instead. The node checks them too.
+ * @param {{label: string, subject?: string, roles: string[], question: (session: Session) => Question | Promise<Question>}} props
+ */
+export function Action({ label, subject = "", roles, question }) {
+  const session = useSession();
+  const allowed = roles.some((role) => session.me?.roles.includes(role));
+  const refusal = allowed ? undefined : `This needs a token with the role ${roles.join(" or ")}.`;
+  const open = async () => {
+    try {
+      session.ask(allowed ? await question(session) : { title: label, verb: label, body: html`<p>${refusal}</p>` });
+    } catch (error) {
+      session.ask({ title: label, verb: label, body: problem(asProblem(error)) });
+    }
+  };
+  return html`<button type="button" aria-label=${`${label} ${subject}`.trim()} title=${refusal}
+    aria-disabled=${!allowed} disabled=${session.offline} onClick=${open}>${label}</button>`;
+}

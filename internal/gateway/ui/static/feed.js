@@ -1,0 +1,89 @@
+// The newest events of a filter. The API reads forwards, so this looks back through windows of revisions.
+import { asProblem } from "./api.js";
+import { visible } from "./format.js";
+
+const PAGE = 100;
+
+const items = "post claim reclaim release force_release lease_expired complete fail reopen park unpark".split(" ");
+const writes = "set append delete invalidate persistent_conflict".split(" ");
+const phases = [
+  ..."define lock unlock write complete reopen escalate resolve".split(" ").map((kind) => `phase_${kind}`),
+  "execution_begin",
+];
+const messages = "message supersede contested_supersede digest archive".split(" ");
+const files = "delivered member_start member_end".split(" ");
+const board = "board_create board_set board_close board_fork board_restore compaction".split(" ");
+
+/** @type {Record<string, string[]>} */
+export const KINDS = {
+  "": [...items, ...writes, ...phases, ...messages, ...files, ...board],
+  failures: "fail park lease_expired force_release persistent_conflict phase_escalate".split(" "),
+  items,
+  writes,
+  phases,
+  messages,
+  files,
+  refusals: ["conflict", "refused", "fence_rejected"],
+  reads: ["read"],
+  loops: ["loop_open", "loop_close", "loop_end"],
+};
+
+/** @typedef {{events: BoardEvent[], head: number, more: boolean, oldestKept?: number}} Tail */
+
+/**
+ * Reads the revisions from `from` to `to`, or returns nothing if they hold too many events and can be split.
+ * @param {Get} get @param {Params} filter @param {number} from @param {number} to
+ */
+async function readWindow(get, filter, from, to) {
+  const found = [];
+  for (let start = /** @type {Params} */ ({ from_rev: from }); ; ) {
+    /** @type {{events: BoardEvent[], has_more: boolean, cursor: string, rev: number}} */
+    const page = await get("events", { ...filter, ...start, limit: 3 * PAGE });
+    found.push(...page.events.filter((event) => event.rev <= to));
+    if (!page.has_more || page.rev >= to) return found.reverse();
+    if (from < to) return undefined;
+    start = { cursor: page.cursor };
+  }
+}
+
+/**
+ * Returns about a page of events up to revision `head`, newest first and in whole revisions.
+ * @param {Get} get @param {Params} filter @param {number} head @param {Tail} [previous] What need not be read again.
+ * @returns {Promise<Tail>}
+ */
+export async function readTail(get, filter, head, previous) {
+  let floor = previous?.head ?? 0;
+  let oldestKept = previous?.oldestKept;
+  let to = head;
+  const found = [];
+  for (let width = PAGE; to > floor && found.length < PAGE; ) {
+    width = Math.min(width, to - floor);
+    try {
+      const events = await readWindow(get, filter, to - width + 1, to);
+      if (events) to -= width;
+      found.push(...(events ?? []));
+      width = Math.ceil(events ? width * 4 : width / 8);
+    } catch (error) {
+      oldestKept = asProblem(error).body.oldest_rev;
+      if (!oldestKept) throw error;
+      floor = Math.max(floor + 1, oldestKept - 1);
+    }
+  }
+  const joins = to === previous?.head;
+  if (joins) found.push(...previous.events);
+  const last = found[PAGE - 1]?.rev ?? 0;
+  const events = found.filter((event) => event.rev >= last);
+  return { events, head, oldestKept, more: to > floor || events.length < found.length || (joins && previous.more) };
+}
+
+/** @param {BoardEvent} e */
+export const eventDetails = (e) =>
+  [
+    e.version && `version ${e.version}`,
+    e.generation && `generation ${e.generation}`,
+    e.holder && e.holder !== e.author && `of ${e.holder}`,
+    e.code,
+    visible(e.reason),
+  ]
+    .filter(Boolean)
+    .join(" · ");

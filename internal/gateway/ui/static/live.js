@@ -1,0 +1,99 @@
+// Hooks that keep a screen up to date. A hidden tab makes no requests.
+import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
+import { currentRoute } from "./route.js";
+import { useContext, useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
+import { createContext } from "./third_party/preact.js";
+
+export const SessionContext = createContext(/** @type {Session} */ ({}));
+export const useSession = () => useContext(SessionContext);
+
+/** @param {number} ms */
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Counts an event of the window, and renders again on each. @param {string} type */
+export function useWindowEvent(type) {
+  const [count, setCount] = useState(0);
+  useLayoutEffect(() => {
+    const bump = () => setCount((n) => n + 1);
+    addEventListener(type, bump);
+    return () => removeEventListener(type, bump);
+  }, [type]);
+  return count;
+}
+
+export const refreshAll = () => dispatchEvent(new Event("refresh"));
+
+/** @param {(signal: AbortSignal) => Promise<unknown>} step @param {unknown[]} inputs */
+function useRepeat(step, inputs) {
+  const visibility = useWindowEvent("visibilitychange");
+  useEffect(() => {
+    const stop = new AbortController();
+    (async () => {
+      while (!stop.signal.aborted && !document.hidden) await step(stop.signal);
+    })();
+    return () => stop.abort();
+  }, [visibility, ...inputs]);
+}
+
+/**
+ * Loads data again and again, less often if that takes long. After an error it keeps the last data.
+ * With `on`, it loads only when that value has changed. Reads of values need this, because the board records each one.
+ * @template T
+ * @param {(get: Get, previous?: T) => Promise<T>} load
+ * @param {unknown[]} inputs What is loaded. A change discards the data.
+ * @param {{on?: unknown, everyMs?: number}} options
+ * @returns {Loaded<T>}
+ */
+export function useLive(load, inputs, { on, everyMs = 1000 } = {}) {
+  const { board } = currentRoute();
+  const id = JSON.stringify([board, inputs]);
+  const [state, setState] = useState(/** @type {Loaded<T> & {id?: string}} */ ({}));
+  const loaded = state.id === id ? state : {};
+  const latest = useRef({ load, on, loaded });
+  latest.current = { load, on, loaded };
+  useRepeat(
+    async (signal) => {
+      const { load, on, loaded } = latest.current;
+      const began = performance.now();
+      /** @type {Loaded<T>} */
+      const next = await load(reader(board, signal), loaded.data).then(
+        (data) => ({ data }),
+        (error) => ({ data: loaded.data, error: asProblem(error) }),
+      );
+      if (signal.aborted) return;
+      setState({ ...next, id });
+      await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
+      while (!next.error && on !== undefined && on === latest.current.on && !signal.aborted) await sleep(200);
+    },
+    [id, useWindowEvent("refresh")],
+  );
+  return loaded;
+}
+
+/** Returns a number that rises when matching events happen. A screen uses at most one such stream. @param {Params} filter */
+export function useChanges(filter) {
+  const [count, setCount] = useState(0);
+  const url = urlOf(currentRoute().board, "events") + queryString(filter);
+  useRepeat(
+    async (signal) => {
+      // The regular requests report an outage, and opening the stream again counts as a change.
+      await watch(url, signal, () => setCount((n) => n + 1)).catch(() => {});
+      await sleep(3000);
+    },
+    [url],
+  );
+  return count;
+}
+
+/** Reads all pages of a listing. @template T @param {Get} get @param {string} path @param {string} member @returns {Promise<T[]>} */
+export async function allPages(get, path, member) {
+  const rows = [];
+  let after;
+  do {
+    /** @type {Record<string, T[]> & {next?: string}} */
+    const page = await get(path, { after });
+    rows.push(...page[member]);
+    after = page.next;
+  } while (after);
+  return rows;
+}

@@ -1,0 +1,28 @@
+// All that a screen shows follows from the URL: #/BOARD/SCREEN?FILTERS.
+import { queryString } from "./api.js";
+
+export function currentRoute() {
+  const [path, ...query] = location.hash.split("?");
+  const [, board, screen] = path.split("/");
+  return { board: board || "default", screen: screen || "now", params: Object.fromEntries(new URLSearchParams(query.join("?"))) };
+}
+
+/** @param {string} screen @param {Params} params */
+export function href(screen, params = {}) {
+  const route = currentRoute();
+  return `#/${route.board}/${screen}${queryString({ scope: route.params.scope, ...params })}`;
+}
+
+/** Links to this screen with other filters, on its first page unless they name one. @param {Params} changes */
+export function hrefWith(changes) {
+  const { screen, params } = currentRoute();
+  return href(screen, { ...params, after: "", before: "", ...changes });
+}
+
+/** Links to what a reference such as facts/a@3 or phase:draft names, if it has a screen. @param {string} ref */
+export function hrefOfRef(ref) {
+  const [, kind = "kv", name] = /^(?:(\w+):)?([^@]*)/.exec(ref) ?? [];
+  if (kind === "phase") return href("phases", { phase: name });
+  if (kind === "file") return href("files", { file: name });
+  return kind === "kv" || kind === "lease" ? href("item", { key: name }) : undefined;
+}

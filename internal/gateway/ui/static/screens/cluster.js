@@ -1,0 +1,69 @@
+import { post } from "../api.js";
+import { Action } from "../dialog.js";
+import { bytes, duration, number, plural } from "../format.js";
+import { useSession } from "../live.js";
+import { h } from "../third_party/preact.js";
+import { age, badge, card, html, table, tile } from "../widgets.js";
+
+/** The request names the successor, so it cannot depose a leader twice. @param {ClusterNode} leader @param {ClusterNode[]} successors */
+const stepDown = (leader, successors) =>
+  h(Action, {
+    label: "Step down",
+    subject: leader.name,
+    roles: ["operator"],
+    question: (session) => ({
+      title: `Make ${leader.name} step down?`,
+      verb: "Step down",
+      body: html`<p>Writes pause for a moment, and workers keep their leases.</p>
+    <label>Next leader<select name="to">${successors.map((node) => html`<option>${node.name}</option>`)}</select></label>`,
+      run: async (form) => {
+        await post(session, "/cluster/step-down", { to: form.get("to") });
+        return `Handed the lead to ${form.get("to")}.`;
+      },
+    }),
+  });
+
+export function ClusterScreen() {
+  const { cluster } = useSession();
+  if (!cluster) return null;
+  const { nodes } = cluster;
+  const committed = Math.max(...nodes.map((node) => node.commit));
+  const successors = nodes.filter((node) => node.role === "follower" && node.suffrage === "voter" && node.ready);
+  /** @param {(node: ClusterNode) => unknown} cell @returns {typeof cell} */
+  const ifReachable = (cell) => (node) => (node.role === "unreachable" ? "–" : cell(node));
+  return html`
+    <div class="tiles">
+      ${tile("Health", html`<span class="word">${cluster.health}</span>`, html`<small>${cluster.cluster_name && `${cluster.cluster_name} · `}Feature level ${cluster.level}</small>`)}
+      ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term}</small>`)}
+      ${tile("Can lose", plural(cluster.can_lose, "node"), html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
+    </div>
+    ${cluster.warnings.map((warning) => html`<p class="notice warn">${warning}</p>`)}
+    ${card(
+      "Nodes",
+      table(nodes, (node) => node.id, [
+        ["Role", (node) => [badge(node.role), node.suffrage === "nonvoter" && badge(node.suffrage)], "status"],
+        ["Node", (node) => html`<b>${node.name}</b> <small>${node.grpc_addr}</small><p>${node.note}</p>`, "name"],
+        ["Version", (node) => node.version],
+        ["Lag in entries", ifReachable((node) => number(Math.max(0, committed - node.applied))), "number"],
+        ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number"],
+        ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number"],
+        ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
+      ]),
+    )}
+    ${card(
+      "Latest elections",
+      table(
+        cluster.leaderships
+          .filter((l) => !l.resumed)
+          .slice(-10)
+          .reverse(),
+        (l) => l.term,
+        [
+          ["Term", (l) => l.term],
+          ["Leader", (l) => nodes.find((node) => node.id === l.node_id)?.name ?? l.node_id],
+          ["Last commit before it", (l) => age(l.time) || "–", "number"],
+        ],
+        "No node has led yet.",
+      ),
+    )}`;
+}

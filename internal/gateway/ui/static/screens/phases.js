@@ -1,0 +1,114 @@
+import { conflictTable } from "../conflicts.js";
+import { KINDS } from "../feed.js";
+import { plural, visible } from "../format.js";
+import { allPages, useChanges, useLive, useSession } from "../live.js";
+import { href } from "../route.js";
+import { useMemo } from "../third_party/hooks.js";
+import { h } from "../third_party/preact.js";
+import { badge, card, empty, facts, html, refLinks, show, toneOf, valueBlock } from "../widgets.js";
+import { whyList } from "./item.js";
+
+const BOX = { width: 184, height: 60 };
+const STEP = { x: 240, y: 80 };
+
+/** Puts each phase one column to the right of its deepest dependency. @param {Phase[]} phases */
+function layOut(phases) {
+  const byID = new Map(phases.map((phase) => [phase.id, phase]));
+  /** @type {Map<string, {column: number, x: number, y: number}>} */
+  const places = new Map();
+  /** @type {number[]} */
+  const heights = [];
+  /** @param {string} id @returns {{column: number, x: number, y: number}} */
+  const placeOf = (id) => {
+    let place = places.get(id);
+    if (!place) {
+      const column = Math.max(0, ...(byID.get(id)?.dependencies ?? []).map((other) => placeOf(other).column + 1));
+      place = { column, x: column * STEP.x, y: heights[column] ?? 0 };
+      heights[column] = place.y + STEP.y;
+      places.set(id, place);
+    }
+    return place;
+  };
+  for (const { id } of phases) placeOf(id);
+  return { placeOf, width: (heights.length - 1) * STEP.x + BOX.width, height: Math.max(...heights) };
+}
+
+/** An arrow that skips columns runs between their rows. @param {{x: number, y: number}} from @param {{x: number, y: number}} to */
+function arrow(from, to) {
+  const gap = STEP.x - BOX.width;
+  /** @param {number} dy */
+  const bend = (dy) => `c${gap / 2} 0 ${gap / 3} ${dy} ${gap} ${dy}`;
+  const lane = to.y < from.y ? -STEP.y / 2 : STEP.y / 2;
+  const way = to.x - from.x > STEP.x ? `${bend(lane)}H${to.x - gap}${bend(to.y - from.y - lane)}` : bend(to.y - from.y);
+  return html`<path d="M${from.x + BOX.width} ${from.y + BOX.height / 2}${way}m-6 -4l6 4l-6 4" />`;
+}
+
+/** @param {Phase[]} phases @param {Conflict[]} conflicts @param {string} chosen */
+function graph(phases, conflicts, chosen) {
+  if (!phases.length) return empty(html`This board has no phases. <code>raftboard phase define</code> makes some.`);
+  const { placeOf, width, height } = layOut(phases);
+  const contested = new Set(conflicts.map((conflict) => conflict.phase));
+  /** @param {Phase} phase */
+  const box = ({ id, name, status, owner, stale_inputs }) => {
+    const word = contested.has(id) ? "conflict" : status;
+    const style = { left: `${placeOf(id).x}px`, top: `${placeOf(id).y}px`, width: `${BOX.width}px`, height: `${BOX.height}px` };
+    return html`<a key=${id} class=${toneOf(word)} style=${style} href=${href("phases", { phase: id })} aria-current=${id === chosen}>
+      <b>${visible(name) || id}</b><small>${[word.replace("_", " "), stale_inputs && "stale inputs", owner].filter(Boolean).join(" · ")}</small>
+    </a>`;
+  };
+  return html`<div class="graph"><div>
+    <svg width=${width} height=${height} aria-hidden="true">
+      ${phases.flatMap(({ id, dependencies = [] }) => dependencies.map((other) => arrow(placeOf(other), placeOf(id))))}
+    </svg>
+    ${phases.toSorted((a, b) => placeOf(a.id).x - placeOf(b.id).x).map(box)}
+  </div></div>`;
+}
+
+/** @param {{phase: Phase}} props */
+function Details({ phase }) {
+  const { id } = phase;
+  /** @type {Loaded<{data?: unknown}>} */
+  const content = useLive(
+    (get) =>
+      get(`phases/${id}`).catch((error) =>
+        error.status === 409 ? { data: "Your role may read this once the phase is completed." } : Promise.reject(error),
+      ),
+    [id],
+    { on: `${phase.version} ${phase.status}` },
+  );
+  /** @type {Loaded<{rows: Why[]}>} */
+  const why = useLive((get) => get(`why/phase:${id}`), [id]);
+  return html`<div class="columns">
+    ${card(id, [
+      facts({
+        Status: badge(phase.status),
+        Version: phase.version,
+        Owner: phase.owner,
+        "Locked by": phase.locked_by,
+        Needs: refLinks(phase.dependencies?.map((other) => `phase:${other}`)),
+      }),
+      show(content, ({ data }) => html`<article>${valueBlock(data ?? {})}</article>`),
+    ])}
+    ${card(
+      "Why",
+      show(why, ({ rows }) => whyList(rows)),
+    )}
+  </div>`;
+}
+
+export function Phases() {
+  const chosen = useSession().params.phase;
+  const on = useChanges({ kind: [...KINDS.phases, "lease_expired"] });
+  /** @type {Loaded<[Phase[], Conflict[]]>} */
+  const loaded = useLive((get) => Promise.all([allPages(get, "phases", "phases"), allPages(get, "phase-conflicts", "conflicts")]), [], {
+    on,
+  });
+  const drawing = useMemo(() => loaded.data && graph(...loaded.data, chosen), [loaded.data, chosen]);
+  return show(loaded, ([phases, conflicts]) => {
+    const phase = phases.find(({ id }) => id === chosen);
+    return html`
+      ${card(plural(phases.length, "phase"), drawing, html`<small>${phases.filter((p) => p.status === "completed").length} completed</small>`)}
+      ${conflicts.length > 0 && card("Conflicts", conflictTable(conflicts))}
+      ${phase ? h(Details, { phase }) : chosen && empty(`There is no phase ${chosen}.`)}`;
+  });
+}

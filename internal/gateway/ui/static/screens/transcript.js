@@ -1,0 +1,38 @@
+import { KINDS } from "../feed.js";
+import { visible } from "../format.js";
+import { allPages, useChanges, useLive, useSession } from "../live.js";
+import { href, hrefWith } from "../route.js";
+import { age, badge, card, empty, html, pager, select, show, valueBlock, warnings } from "../widgets.js";
+
+const PAGE = 50;
+
+/** @param {Message} m */
+const message = (m) => html`<article class="message" key=${m.sequence}>
+  <span class="avatar" aria-hidden="true">${m.author.id[0]}</span>
+  <header>
+    <b>${m.author.id}</b><small>${visible(m.author.label)} #${m.sequence} · ${age(m.time)}</small>
+    ${m.kind !== "chat" && badge(m.kind)}${m.superseded_by && badge("superseded")}${m.archived_by && badge("archived")}
+    ${m.parent && html`<a href=${hrefWith({ thread: m.parent })}>in reply to #${m.parent}</a>`}
+    ${m.replies > 0 && html`<a href=${hrefWith({ thread: m.sequence })}>${m.replies} ${m.replies === 1 ? "reply" : "replies"}</a>`}
+  </header>
+  ${warnings(m)}${valueBlock(m.content)}
+</article>`;
+
+export function Transcript() {
+  const { desk = "General", thread, before } = useSession().params;
+  const on = useChanges({ kind: [...KINDS.messages, "invalidate"] });
+  /** @type {Loaded<string[]>} */
+  const desks = useLive((get) => allPages(get, "transcript/desks", "desks"), [], { on });
+  /** @type {Loaded<{messages: Message[]}>} */
+  const page = useLive((get) => get("transcript", { desk, thread, before, raw: !thread, window: PAGE }), [desk, thread, before], { on });
+  return html`
+    <div class="filters">${show(desks, (names) => select("Desk", names, desk, (name) => location.assign(href("transcript", { desk: name }))))}</div>
+    ${card(
+      thread ? `Thread #${thread}` : "Newest first",
+      show(page, ({ messages }) => [
+        messages.length ? (thread ? messages : messages.toReversed()).map(message) : empty("There are no messages here."),
+        pager("before", before, messages.length >= PAGE && messages.find((m) => m.sequence !== Number(thread))?.sequence),
+      ]),
+      thread && html`<a href=${hrefWith({ thread: "" })}>Back to the desk</a>`,
+    )}`;
+}

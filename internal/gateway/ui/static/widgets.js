@@ -1,0 +1,146 @@
+// The parts that screens are made of.
+import { duration, valueText, visible } from "./format.js";
+import { useSession } from "./live.js";
+import { hrefOfRef, hrefWith } from "./route.js";
+import { useState } from "./third_party/hooks.js";
+import htm from "./third_party/htm.js";
+import { h } from "./third_party/preact.js";
+
+export const html = htm.bind(h);
+
+const TONES = Object.entries({
+  good: "done complete completed phase_complete healthy leader",
+  busy: "held claim reclaim in_progress phase_lock",
+  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded",
+  bad: "parked park fail failed conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected",
+});
+
+/** @param {string} word */
+export const toneOf = (word) => TONES.find(([, words]) => words.split(" ").includes(word.replace(" ", "_")))?.[0] ?? "plain";
+
+/** @param {string} word */
+export const badge = (word) => html`<span class="badge ${toneOf(word)}">${word.replaceAll("_", " ")}</span>`;
+
+/** @param {string} [ref] */
+export const refLink = (ref) => ref && html`<a class="key" href=${hrefOfRef(ref)}>${visible(ref)}</a>`;
+
+/** @param {string[]} [refs] */
+export const refLinks = (refs) => refs?.map((ref) => html`<div>${refLink(ref)}</div>`);
+
+/** @param {unknown} text */
+export const empty = (text) => html`<p class="empty">${text}</p>`;
+
+/** @param {string} title @param {unknown} body @param {unknown} [aside] */
+export const card = (title, body, aside) => html`<section class="card"><header><h2>${title}</h2>${aside}</header>${body}</section>`;
+
+/** @param {string} label @param {unknown} value @param {unknown} [below] */
+export const tile = (label, value, below) => html`<section class="card tile"><h2>${label}</h2><strong>${value}</strong>${below}</section>`;
+
+/** Lists the facts that have a value. @param {Record<string, unknown>} all */
+export const facts = (all) =>
+  html`<dl>${Object.entries(all).map(([name, value]) => (value || value === 0) && html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;
+
+/** Measures by the node's clock, since the browser's may be wrong. @param {{time: string, suffix: string}} props */
+function Age({ time, suffix }) {
+  const { counts, offline } = useSession();
+  const now = counts && !offline ? Date.parse(counts.time) : Date.now();
+  return html`<time datetime=${time} title=${time}>${duration(now - Date.parse(time))}${suffix}</time>`;
+}
+
+/** @param {string} [time] */
+export const age = (time, suffix = " ago") => time && h(Age, { time, suffix });
+
+/** @template T @param {T[]} rows @param {(row: T) => unknown} keyOf @param {Column<T>[]} columns @param {unknown} [ifNone] */
+export function table(rows, keyOf, columns, ifNone) {
+  if (!rows.length) return ifNone && empty(ifNone);
+  return html`<table>
+    <thead><tr>${columns.map(([heading, , name]) => html`<th scope="col" class=${name}>${heading}</th>`)}</tr></thead>
+    <tbody>${rows.map(
+      (row) => html`<tr key=${keyOf(row)}>
+      ${columns.map(([heading, cell, name]) => html`<td class=${name} data-label=${heading}>${cell(row)}</td>`)}
+    </tr>`,
+    )}</tbody>
+  </table>`;
+}
+
+/** @param {import("./api.js").Problem} error */
+export const problem = (error) =>
+  html`<p class="notice bad" role="alert"><b>${visible(error.message)}</b><span>${visible(error.body.hint)}</span></p>`;
+
+/** During an outage the page's banner speaks for all parts. @param {{error: import("./api.js").Problem}} props */
+const LoadError = ({ error }) => !useSession().offline && problem(error);
+
+/** @template T @param {Loaded<T>} loaded @param {(data: T) => unknown} render */
+export const show = ({ data, error }, render) =>
+  html`${error && h(LoadError, { error })}${data ? render(data) : !error && html`<p class="empty" aria-busy="true">Loading…</p>`}`;
+
+const SHOWN_CHARACTERS = 4000;
+
+/** @param {{text: string}} props */
+function LongText({ text }) {
+  const [whole, setWhole] = useState(false);
+  const cut = !whole && text.length > SHOWN_CHARACTERS;
+  return html`<pre>${cut ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text}</pre>
+    ${cut && html`<button type="button" onClick=${() => setWhole(true)}>Show all</button>`}`;
+}
+
+/** @param {unknown} value */
+export const valueBlock = (value) => h(LongText, { text: valueText(value) });
+
+/** @param {Mark} mark */
+export const warnings = ({ invalidated, rests_on_invalidated: restsOn }) => html`
+  ${invalidated && html`<p class="notice bad">Invalidated by ${invalidated.by}. ${visible(invalidated.reason)}</p>`}
+  ${restsOn && html`<p class="notice warn">This rests on invalidated records: ${restsOn.join(", ")}</p>`}`;
+
+/** @param {(form: FormData) => unknown} handle @returns {(event: SubmitEvent) => void} */
+export const submitting = (handle) => (event) => {
+  event.preventDefault();
+  handle(new FormData(/** @type {HTMLFormElement} */ (event.target)));
+};
+
+/** @param {{name: string, label: string, example: string}} props */
+function FilterField({ name, label, example }) {
+  const applied = useSession().params[name] ?? "";
+  const [typed, setTyped] = useState({ applied, text: applied });
+  if (typed.applied !== applied) setTyped({ applied, text: applied });
+  /** @param {{target: HTMLInputElement}} event */
+  const onInput = ({ target }) => setTyped({ applied, text: target.value });
+  return html`<label>${label}<input name=${name} value=${typed.text} placeholder=${example} onInput=${onInput} autocapitalize="off" /></label>`;
+}
+
+/** A form whose fields are parameters of the URL. @param {[name: string, label: string, example: string][]} fields */
+export function filters(fields) {
+  const apply = submitting((form) =>
+    location.assign(hrefWith(Object.fromEntries(fields.map(([name]) => [name, String(form.get(name)).trim()])))),
+  );
+  return html`<form class="filters" role="search" onSubmit=${apply}>
+    ${fields.map(([name, label, example]) => h(FilterField, { name, label, example }))}
+    <button class="primary">Search</button>
+  </form>`;
+}
+
+/** Links that set one parameter. @param {string} name @param {string[]} values @param {string} current */
+export const tabs = (name, values, current = "", unset = "all") => html`<nav class="tabs" aria-label=${name}>
+  ${values.map((value) => html`<a href=${hrefWith({ [name]: value })} aria-current=${value === current}>${value || unset}</a>`)}
+</nav>`;
+
+/** @param {string} label @param {string[]} values @param {string} current @param {(value: string) => unknown} choose */
+export function select(label, values, current, choose) {
+  /** @param {{target: HTMLSelectElement}} event */
+  const onChange = ({ target }) => choose(target.value);
+  return html`<label>${label}<select value=${current} onChange=${onChange}>
+    ${[...new Set([...values, current])].map((value) => html`<option key=${value} value=${value}>${visible(value)}</option>`)}
+  </select></label>`;
+}
+
+/** @param {"after" | "before"} name @param {string | undefined} current @param {string | number | false} [next] */
+export function pager(name, current, next) {
+  const [first, further] = name === "after" ? ["First page", "Next page"] : ["Newest", "Older"];
+  return (
+    Boolean(current || next) &&
+    html`<footer>
+    ${current && html`<a href=${hrefWith({})}>${first}</a>`}
+    ${Boolean(next) && html`<a href=${hrefWith({ [name]: next })}>${further}</a>`}
+  </footer>`
+  );
+}

@@ -1,0 +1,128 @@
+// The parts of the HTTP API's answers that the dashboard reads. /openapi.json describes them in full.
+
+type Params = Record<string, string | number | boolean | string[] | undefined>;
+type Me = { principal: string; roles: string[]; boards?: string[]; keys?: string[] };
+type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "done";
+type Queue = Record<Status, number> & { pattern: string };
+type Counts = {
+  rev: number;
+  incarnation: string;
+  time: string;
+  closed: boolean;
+  bytes: number;
+  max_bytes: number;
+  completes: number;
+  without: string[];
+  queues: Queue[];
+};
+type Attempt = { owner: string; generation: number; ended_by: string; reason?: string; ended_at?: string; partial_refs?: string[] };
+type Claim = {
+  key: string;
+  status: string;
+  generation: number;
+  attempts: number;
+  holder?: string;
+  expires_in_ms?: number;
+  ttl_ms?: number;
+  acquired_at?: string;
+  ended_at?: string;
+  ended_by?: string;
+  reason?: string;
+  free_in_ms?: number;
+  priority?: number;
+  needs?: string[];
+  unmet_needs?: number;
+  result_ref?: string;
+  previous?: Attempt[];
+};
+type Match = { key: string; version?: number; author?: string; time?: string; summary?: string; claim?: Claim; stalled?: boolean };
+type Matches = { matches: Match[]; total: number; next?: string };
+type Mark = { invalidated?: { by: string; reason?: string }; rests_on_invalidated?: string[] };
+type Version = Mark & { version: number; value?: unknown; author: string; time: string; deleted?: boolean; cites?: string[] };
+type Why = { what: string; who: string; about: string; command?: string };
+type Reader = { principal: string; highest_version: number; reads: number; time: string };
+type BoardEvent = {
+  rev: number;
+  sub: number;
+  time: string;
+  kind: string;
+  key?: string;
+  author?: string;
+  version?: number;
+  generation?: number;
+  holder?: string;
+  reason?: string;
+  code?: string;
+};
+type Phase = {
+  id: string;
+  name?: string;
+  status: string;
+  version: number;
+  owner?: string;
+  locked_by?: string;
+  stale_inputs?: boolean;
+  dependencies?: string[];
+  data?: Record<string, unknown>;
+};
+type Conflict = { id: string; phase: string; overlap: string[]; local?: Record<string, unknown>; raised_by: string; time: string };
+type Message = Mark & {
+  sequence: number;
+  parent: number | null;
+  author: { id: string; label?: string };
+  content: string;
+  kind: string;
+  time: string;
+  replies: number;
+  superseded_by?: number;
+  archived_by?: number;
+};
+type SharedFile = { id: string; path: string; version: number; author: string };
+type ClusterNode = {
+  name: string;
+  id: string;
+  role: string;
+  suffrage: string;
+  ready: boolean;
+  grpc_addr: string;
+  version: string;
+  applied: number;
+  commit: number;
+  disk_free_bytes: number;
+  uptime_ms: number;
+  note?: string;
+};
+type Cluster = {
+  cluster_name: string;
+  health: string;
+  voters: number;
+  can_lose: number;
+  term: number;
+  level: number;
+  leader?: { name: string };
+  nodes: ClusterNode[];
+  boards: { board: string }[];
+  warnings: string[];
+  leaderships: { term: number; node_id: string; time: string; resumed: boolean }[];
+};
+
+// The dashboard's own types.
+
+type Sample = { time: number; depth: number; completes: number };
+type Get = <T>(path: string, params?: Params) => Promise<T>;
+type Loaded<T> = { data?: T; error?: import("./static/api.js").Problem };
+type Column<T> = [heading: string, cell: (row: T) => unknown, className?: string];
+/** What the user is asked to confirm. `run` does it and returns the message to show. */
+type Question = { title: string; body: unknown; verb: string; run?: (form: FormData) => Promise<string> };
+type Session = {
+  board: string;
+  params: Record<string, string>;
+  /** The pattern that a token with a key scope is looking at. */
+  scope?: string;
+  me?: Me;
+  counts?: Counts;
+  cluster?: Cluster;
+  samples: Sample[];
+  offline: boolean;
+  ask: (question: Question) => void;
+};

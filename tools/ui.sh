@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# Checks the dashboard. The product itself needs none of these tools.
+#   tools/ui.sh lint              Biome, strict TypeScript, and that third_party has the pinned packages
+#   tools/ui.sh fix               format the sources, and copy the pinned packages to third_party
+#   tools/ui.sh test [PATTERN]    drive real nodes in Chromium; $UI_SCREENSHOTS names a directory for pictures
+#   tools/ui.sh screenshot        make docs/dashboard.png
+# It runs $RAFTBOARD_BIN, or builds the program if that is not set.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. tools/common.sh
+python_tools
+npm_tools ui
+root=$PWD
+ui=$root/internal/gateway/ui
+
+# Node looks for packages beside the script, and they must stay out of the repository.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cp -r tools/ui/* "$ui" "$work"
+ln -s "$node_modules" "$work/node_modules"
+
+# copy_libraries DIR drops the links to source maps, and rewrites the one import that would need an import map.
+copy_libraries() {
+  local file
+  mkdir -p "$1"
+  for file in preact/dist/preact preact/hooks/dist/hooks htm/dist/htm; do
+    sed -e 's|from"preact"|from"./preact.js"|' -e '/^\/\/# sourceMappingURL/d' "$node_modules/$file.mjs" >"$1/${file##*/}.js"
+    cp "$node_modules/${file%%/*}/LICENSE" "$1/${file%%/*}.LICENSE"
+  done
+}
+
+# prepare_browser [PACKAGE...] installs what is missing from Debian, and finds or builds the program.
+prepare_browser() {
+  local binary packages=(chromium libnss3-tools "$@")
+  if ! dpkg -s "${packages[@]}" >/dev/null 2>&1; then
+    apt-get update -qq && apt-get install -qq -y --no-install-recommends -o DPkg::Lock::Timeout=300 "${packages[@]}" >/dev/null ||
+      { echo "install Debian's ${packages[*]}, which needs root" >&2; exit 1; }
+  fi
+  binary=$(realpath "${RAFTBOARD_BIN:-$work/raftboard}")
+  [ -n "${RAFTBOARD_BIN:-}" ] || go build -o "$binary" ./cmd/raftboard
+  unset "${!RAFTBOARD_@}"
+  export UI_BINARY=$binary
+  cd "$work"
+}
+
+case ${1:-} in
+lint)
+  cd "$work"
+  copy_libraries pinned
+  diff -rq pinned ui/static/third_party
+  echo 'export * from "preact";' >ui/static/third_party/preact.d.ts
+  echo 'export * from "preact/hooks";' >ui/static/third_party/hooks.d.ts
+  echo 'export { default } from "htm";' >ui/static/third_party/htm.d.ts
+  strict=(--noEmit --strict --skipLibCheck --target es2024 --module preserve)
+  tsc "${strict[@]}" --allowJs --checkJs ui/types.d.ts ui/static/app.js
+  tsc "${strict[@]}" --allowImportingTsExtensions --types node ./*.ts
+  biome ci --error-on-warnings --colors=off
+  ;;
+fix)
+  cd "$work"
+  copy_libraries ui/static/third_party
+  biome check --write --linter-enabled=false
+  cp -r ui/static ui/types.d.ts "$ui"
+  cp ./*.ts "$root/tools/ui"
+  ;;
+test)
+  prepare_browser
+  timeout 900 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
+  ;;
+screenshot)
+  prepare_browser fonts-inter fonts-jetbrains-mono pngquant
+  node screenshot.ts
+  pngquant --force --nofs --strip --output "$root/docs/dashboard.png" dashboard.png
+  ;;
+*)
+  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | screenshot" >&2
+  exit 2
+  ;;
+esac

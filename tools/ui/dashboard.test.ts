@@ -1,0 +1,335 @@
+import assert from "node:assert/strict";
+import { execSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { after, type TestContext, test } from "node:test";
+import axe from "axe-core";
+import type { BrowserContextOptions, Locator, Page } from "playwright-core";
+import { newBoard, numbered, researchBoard } from "./boards.ts";
+import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
+
+// The demo runs beside the first tests, because it waits before its first failover.
+const demo = spawn(binary, ["demo", "--ui", "--workers", "2"], { stdio: ["ignore", "ignore", "pipe"] });
+let demoLog = "";
+demo.stderr.on("data", (chunk) => {
+  demoLog += chunk;
+});
+process.on("exit", () => demo.kill());
+after(() => Promise.all([demo.kill(), shutDown()]));
+await researchBoard("research");
+
+const CONTENT = ["now", "items", "item?key=claims/parse-annual-report", "events", "phases?phase=market", "transcript", "files"];
+const see = (within: Page | Locator, text: string | RegExp) => within.getByText(text).first().waitFor();
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
+
+/** Every test fails on an exception, a policy violation or a request to another origin. */
+async function open(t: TestContext, route: string, token = operator, options: BrowserContextOptions = {}) {
+  const { page, faults } = await openTab(route.startsWith("http") ? route : `${origin}/ui/#/${route}`, token, options);
+  t.after(async () => {
+    if ("passed" in t && !t.passed) t.diagnostic(`${faults}\n${(await page.innerText("body")).replace(/\s+/g, " ").slice(0, 2000)}`);
+    await page.close();
+    assert.deepEqual(faults, []);
+  });
+  return page;
+}
+
+async function go(page: Page, route: string) {
+  await page.evaluate((hash) => location.assign(hash), `#/${route}`);
+  await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
+  await page.waitForSelector("main:has(.card):not(:has([aria-busy], [role=alert]))");
+}
+
+/** Confirms the open dialog. An election may interrupt that, and the user then confirms again. */
+async function confirm(page: Page, outcome: string | RegExp) {
+  const unavailable = async () => {
+    const [response] = await Promise.all([
+      page.waitForResponse((r) => r.request().method() === "POST" && !r.request().postData()?.includes("dry_run")),
+      page.click("dialog .primary"),
+    ]);
+    return response.status() === 503;
+  };
+  if (await unavailable()) await untilHealthy().then(unavailable);
+  await see(page, outcome);
+}
+
+async function audit(page: Page, name: string) {
+  if (process.env.UI_SCREENSHOTS) await page.screenshot({ path: `${process.env.UI_SCREENSHOTS}/${name}.png` });
+  if (await page.evaluate("!window.axe")) await page.evaluate(axe.source);
+  const violations = await page.evaluate<axe.Result[]>("axe.run({preload: false, resultTypes: ['violations']}).then((r) => r.violations)");
+  assert.deepEqual(
+    violations.map((v) => `${name}: ${v.id} ${v.nodes[0].html} ${v.nodes[0].failureSummary}`),
+    [],
+  );
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
+}
+
+test("a link survives signing in, and a revoked token signs out", async (t) => {
+  assert.ok(readFileSync("n1.log", "utf8").includes(`${origin}/ui/`));
+  const page = await open(t, `${origin}/#/research/items?status=parked`, "");
+  const signIn = (token: string) =>
+    page
+      .getByLabel("Token")
+      .fill(token)
+      .then(() => button(page, "Sign in").click());
+  await see(page, "raftboard token create");
+  await signIn("rbt_wrong");
+  await see(page, "The node refused your token");
+  await audit(page, "login");
+  const token = await createToken("bob", "--role observer");
+  await signIn(token);
+  await see(page, "1 parked item");
+  assert.ok(!JSON.stringify([page.url(), await page.context().storageState()]).includes(token));
+  await button(page, "Sign out").click();
+  await signIn(token);
+  await see(page, "1 parked item");
+  await eventually(async () =>
+    assert.ok(
+      (await fetch(`${origin}/v1/tokens/${token.split("_")[1]}`, { method: "DELETE", headers: { Authorization: `Bearer ${operator}` } }))
+        .ok,
+    ),
+  );
+  await see(page, "The node refused your token");
+});
+
+for (const [look, options, background] of [
+  ["light", {}, "rgb(246, 247, 249)"],
+  ["dark-phone", { colorScheme: "dark", viewport: { width: 360, height: 860 } }, "rgb(14, 17, 22)"],
+] as const) {
+  test(`every screen passes axe and fits: ${look}`, async (t) => {
+    const page = await open(t, "research/now", operator, options);
+    for (const screen of [...CONTENT, "cluster", "connect"]) {
+      await go(page, `research/${screen}`);
+      await audit(page, `${look}-${screen.split("?")[0]}`);
+    }
+    const colour = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+    assert.equal(await colour(), background);
+    await page.getByLabel("Theme").selectOption(look === "light" ? "dark" : "light");
+    assert.notEqual(await colour(), background);
+  });
+}
+
+test("the demo shows a failover, and ends on Ctrl-C", async (t) => {
+  const page = await open(t, await eventually(() => /http:\S+/.exec(demoLog)?.[0] ?? assert.fail(demoLog)), "");
+  await button(page, "Unpark claims/f-1").click();
+  await confirm(page, "Unparked");
+  await see(page, /peak [1-9]/);
+  const term = await eventually(() => /leads term (\d+)/.exec(demoLog)?.[1] ?? assert.fail(demoLog));
+  await follow(page, "Cluster");
+  await see(page.locator("td[data-label=Term]"), term);
+  assert.ok(demo.kill("SIGINT"), demoLog);
+  assert.deepEqual(await once(demo, "exit"), [0, null]);
+});
+
+test("actions work by keyboard, and carry the generation or version that was shown", async (t) => {
+  const board = await researchBoard("actions");
+  const page = await open(t, "actions/now");
+  const tabTo = async (name: string) => {
+    await button(page, name).waitFor();
+    for (let i = 0; !(await button(page, name).evaluate((b) => b === document.activeElement)); i++) {
+      assert.ok(i < 100, `Tab does not reach ${name}`);
+      await page.keyboard.press("Tab");
+    }
+    await page.keyboard.press("Enter");
+  };
+  await tabTo("Skip to the content");
+  await tabTo("Release claims/compare-pricing");
+  await see(page.getByRole("dialog"), "analyst-1");
+  await board.call("items/release", { key: "claims/compare-pricing" });
+  await board.claim("compare-pricing", "successor");
+  await see(page, "successor");
+  await confirm(page, "is at generation 3");
+  assert.equal(await board.status("compare-pricing"), "held");
+  await page.keyboard.press("Escape");
+  await tabTo("Release claims/compare-pricing");
+  await see(page.getByRole("dialog"), "successor");
+  await page.keyboard.type("stuck\n");
+  await see(page, "Nobody holds an item");
+  assert.equal((await board.call("keys/claims/compare-pricing")).lease.reason, "stuck");
+
+  await button(page, "Settle market").click();
+  await page.getByLabel("Keep version 1").check();
+  await audit(page, "settle");
+  await board.call("phases/market/write", { patch: { note: 1 }, version_read: 1 }, "analyst-2");
+  await confirm(page, "look again");
+  await button(page, "Close").click();
+  await button(page, "Settle market").click();
+  await page.getByLabel("Use what analyst-2 proposed").check();
+  await confirm(page, "Settled");
+  await go(page, "actions/phases?phase=market");
+  await see(page, "9007199254740993");
+
+  await go(page, "actions/items");
+  for (const [verb, item] of [
+    ["Unpark", "parse-annual-report"],
+    ["Retry", "fetch-patents"],
+    ["Reopen", "list-vendors"],
+  ]) {
+    await button(page, `${verb} claims/${item}`).click();
+    await confirm(page, `claims/${item}.`);
+    assert.equal(await board.status(item), "ready");
+  }
+});
+
+test("a bulk action covers all pages of the filter, and only the count that was shown", async (t) => {
+  const board = await newBoard("bulk");
+  const delayed = { delay_ms: 3_600_000 };
+  await board.post([...numbered("gpu", 60), "cpu"], delayed);
+  const page = await open(t, "bulk/items?status=delayed");
+  await page.getByLabel("Text").fill("GPU");
+  await page.keyboard.press("Enter");
+  await see(page, "60 delayed items");
+  await follow(page, "Next page");
+  await see(page, "claims/gpu-9");
+  await button(page, "Retry all delayed").click();
+  await see(page, "Retry 60 delayed items?");
+  await board.post(["gpu-late"], delayed);
+  await confirm(page, "nothing was changed");
+  await button(page, "Close").click();
+  await button(page, "Retry all delayed").click();
+  await confirm(page, "Ended the delay of 61");
+  assert.partialDeepStrictEqual((await board.call("counts")).queues, [{ ready: 61, delayed: 1 }]);
+});
+
+test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
+  const admin = await open(t, "research/connect");
+  await button(admin, "Create a token").click();
+  await admin.getByLabel("Name").fill("carol");
+  await admin.getByLabel("Role").selectOption("observer");
+  await confirm(admin, /TOKEN=rbt_/);
+  const token = /rbt_\w+/.exec(await admin.innerText("main"))?.[0];
+  const [environment, mcp, , curl] = await admin.locator("pre").allInnerTexts();
+  const script = ["set -e", 'raftboard() { "$UI_BINARY" "$@"; }', environment, mcp, curl].join("\n");
+  await eventually(() => assert.match(String(execSync(script, { stdio: "pipe" })), /compare-pricing/));
+  const page = await open(t, origin, token);
+  for (const name of ["Release claims/compare-pricing", "Unpark claims/parse-annual-report", "Settle market"]) {
+    assert.ok(await button(page, name).isDisabled(), name);
+  }
+  for (const screen of CONTENT) await go(page, `research/${screen}`);
+  assert.equal(
+    (await fetch(`${origin}/v1/cluster/step-down`, { method: "POST", headers: { Authorization: `Bearer ${token}` } })).status,
+    403,
+  );
+
+  const scoped = await open(t, "research/now", await createToken("dave", "--keys claims/parse-*"));
+  for (const screen of CONTENT.slice(0, 4)) {
+    await go(scoped, `research/${screen}`);
+    await see(scoped, "claims/parse-annual-report");
+    assert.doesNotMatch(await scoped.innerText("main"), /compare-pricing/);
+  }
+  await go(scoped, "research/items");
+  await scoped.getByLabel("Key pattern").fill("**");
+  await scoped.keyboard.press("Enter");
+  await scoped.getByRole("alert").waitFor();
+});
+
+test("agents' text stays text, and the policy would stop it otherwise", async (t) => {
+  const markup = '"><img src=x onerror=alert(1)><script>alert(1)</script>';
+  const board = await researchBoard("hostile", markup + "W".repeat(60));
+  await board.call("items/release", { key: "claims/compare-pricing", reason: markup });
+  await board.call("append/facts/bidi", '"a\\u202eb"');
+  const { page, faults } = await openTab(`${origin}/ui/`, operator, { viewport: { width: 360, height: 860 } });
+  t.after(() => page.close());
+  for (const screen of CONTENT) {
+    await go(page, `hostile/${screen}`);
+    await see(page, markup);
+    assert.equal(await page.locator("main img, main script").count(), 0);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, screen);
+  }
+  await go(page, "hostile/item?key=facts/bidi");
+  await see(page, "a\\u{202e}b");
+  assert.equal(faults.join(), "");
+  await assert.rejects(page.evaluate("document.body.innerHTML = '<b>'"), /TrustedHTML/);
+  await assert.rejects(page.evaluate((url) => fetch(url, { mode: "no-cors" }), `https://${nodes[1].http}/ui/`));
+  await eventually(() => assert.match(faults.join(), /connect-src/));
+});
+
+test("screens follow the board", async (t) => {
+  const board = await researchBoard("live");
+  const page = await open(t, "research/transcript");
+  await page.getByLabel("Board").selectOption("live");
+  await follow(page, "1 reply");
+  await see(page, "Thread #1");
+  await page.getByLabel("Desk").selectOption("ops");
+  await see(page, "The crawler is back");
+  assert.ok(page.url().endsWith("#/live/transcript?desk=ops"));
+  for (const [screen, path, body] of [
+    ["transcript", "transcript", { content: "news" }],
+    ["files", "memory", { command: "create", path: "/shared_memory/notes/plan.md", file_text: "news" }],
+    ["item?key=facts/a", "append/facts/a", '"news"'],
+    ["events", "append/facts/news", "1"],
+  ] as const) {
+    await go(page, `live/${screen}`);
+    await board.call(path, body);
+    await see(page, "news");
+  }
+  await board.call("compact", { before_rev: 10 });
+  await go(page, "live/events?kind=items");
+  await see(page, "no longer keeps events");
+  await board.claim("never-posted", "scout-1");
+  await go(page, "live/item?key=claims/never-posted");
+  await button(page, "Release claims/never-posted").waitFor();
+});
+
+test("the leader steps down, and the page reports a lost majority and a lost node", async (t) => {
+  const page = await open(t, "research/cluster");
+  await page.getByRole("button", { name: "Step down" }).click();
+  const { term } = await api("cluster");
+  await confirm(page, "Handed the lead");
+  await eventually(async () => assert.ok((await api("cluster")).term > term));
+  await go(page, "research/now");
+  await Promise.all(nodes.slice(1).map(kill));
+  await see(page, "cannot reach a leader");
+  await see(page, "The node n3 does not answer");
+  await kill(nodes[0]);
+  await see(page, `The node at ${nodes[0].http} does not answer`);
+  assert.ok(await button(page, "Release claims/compare-pricing").isDisabled());
+  await audit(page, "gone");
+  nodes.forEach(start);
+  await untilHealthy();
+  await see(page, /^Live$/);
+});
+
+test("100,000 items stay on the node, and the last of them still needs you", async (t) => {
+  const board = await newBoard("large");
+  for (const round of numbered("job", 50)) await Promise.all(numbered(round, 8).map((part) => board.post(numbered(part, 250))));
+  await board.finish("job-9-7-99", "scout", "fail", { reason: "the needle", park: true });
+  await board.claim("job-9-7-98", "scout");
+  const page = await open(t, "large/now");
+  let largest = 0;
+  page.on("response", (response) => {
+    largest = Math.max(largest, Number(response.headers()["content-length"] ?? 0));
+  });
+  for (const [screen, text] of [
+    ["now", "the needle"],
+    ["items", "100,000 keys"],
+    ["items?text=needle", "job-9-7-99"],
+    ["events", "job-9-7-98"],
+    ["item?key=claims/job-5-0-0", "by planner"],
+  ]) {
+    await go(page, `large/${screen}`);
+    await see(page, text);
+    assert.ok((await page.locator("*").count()) < 5000, screen);
+  }
+  await go(page, "large/events");
+  const revisions = page.locator("td[data-label=Revision]");
+  const oldestShown = Number(await revisions.last().innerText());
+  await follow(page, "Older");
+  await see(page, `Before revision ${oldestShown}`);
+  const { events } = await board.call(`events?kind=post&limit=1&after_rev=${await revisions.first().innerText()}`);
+  assert.deepEqual([await revisions.count(), events[0].rev], [250, oldestShown]);
+  assert.ok(largest > 0 && largest < 200_000, `an answer had ${largest} bytes`);
+  await go(page, "large/now");
+  for (const path of [
+    "counts",
+    ...["status=parked", "status=stalled", "status=ready", "text=needle"].map((q) => `search?count=true&limit=50&${q}`),
+  ]) {
+    const times = [];
+    for (let i = 0; i < 5; i++) {
+      const began = performance.now();
+      await board.call(path);
+      times.push(performance.now() - began);
+    }
+    t.diagnostic(`${path}: ${Math.min(...times).toFixed(1)} ms`);
+  }
+});
