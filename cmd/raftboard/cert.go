@@ -22,7 +22,7 @@ import (
 )
 
 func (a *app) certCommand() *cobra.Command {
-	return noun("cert", "Certificates for TLS, where there is no other tool for them", a.certAuthorityCommand(), a.certIssueCommand(), a.certShowCommand())
+	return noun("cert", "Certificates for TLS, where there is no other tool for them", a.certAuthorityCommand(), a.certIssueCommand(), a.certEnsureCommand(), a.certShowCommand())
 }
 
 func (a *app) certAuthorityCommand() *cobra.Command {
