@@ -23,11 +23,18 @@ func (c *Client) CreateCredential(ctx context.Context, cred *boardpb.Credential,
 		sum := sha256.Sum256([]byte(secret))
 		made.SecretSum, token = sum[:], "rbt_"+made.Id+"_"+secret
 	}
-	put := &boardpb.CredentialPut{Credential: made, TtlMs: wholeMillis(ttl)}
-	if _, err = c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_CredentialPut{CredentialPut: put}}); err != nil {
+	if err = c.RestoreCredential(ctx, made, ttl); err != nil {
 		return "", "", err
 	}
 	return made.Id, token, nil
+}
+
+// RestoreCredential stores a credential with its own ID and the hash of its secret, as a snapshot holds it, so that its
+// token works in this cluster. The ttl, the role that it needs and its refusals are those of CreateCredential.
+func (c *Client) RestoreCredential(ctx context.Context, cred *boardpb.Credential, ttl time.Duration) error {
+	put := &boardpb.CredentialPut{Credential: cred, TtlMs: wholeMillis(ttl)}
+	_, err := c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_CredentialPut{CredentialPut: put}})
+	return err
 }
 
 // RevokeCredential ends a credential. No node applies a command of it from then on, and its watches end.
@@ -38,13 +45,13 @@ func (c *Client) RevokeCredential(ctx context.Context, id string) error {
 }
 
 // Credentials lists all of them with who made and who revoked them, and board time, against which their
-// ends are compared. It takes the role operator, else ErrForbidden.
+// ends are compared. It takes the role operator or backup, else ErrForbidden.
 func (c *Client) Credentials(ctx context.Context) (all []*boardpb.Credential, tMs int64, err error) {
 	you, err := c.Cluster().WhoAmI(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	if !slices.Contains(you.GetRoles(), boardpb.Role_ROLE_OPERATOR) {
+	if !slices.Contains(you.GetRoles(), boardpb.Role_ROLE_OPERATOR) && !slices.Contains(you.GetRoles(), boardpb.Role_ROLE_BACKUP) {
 		return nil, 0, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "operator",
 			Message: "credentials are shown to operators, and " + you.GetPrincipal() + " is none", Hint: "ask someone who has the role"}}
 	}

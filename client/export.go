@@ -221,7 +221,7 @@ func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported
 	var head Exported
 	sum, lines := sha256.New(), bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 0, 64<<10), maxExportLine)
-	for n := 1; lines.Scan(); n++ {
+	for n := 1; lines.Scan() && lines.Err() == nil; n++ { // after a read error the scanner still yields the partial line
 		line := map[string]json.RawMessage{}
 		if err := json.Unmarshal(lines.Bytes(), &line); err != nil {
 			return head, fmt.Errorf("%w: line %d is no JSON object", ErrExportDamaged, n)
@@ -253,8 +253,10 @@ func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported
 		sum.Write(lines.Bytes())
 		sum.Write([]byte{'\n'})
 	}
-	if err := lines.Err(); err != nil {
+	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return head, fmt.Errorf("%w: %w", ErrExportDamaged, err)
+	} else if err != nil {
+		return head, fmt.Errorf("the export cannot be read: %w", err)
 	}
 	return head, fmt.Errorf("%w: it ends after %d records, without its last line", ErrExportDamaged, head.Records)
 }

@@ -22,10 +22,7 @@ func ConvertLog(path, kind string) (entries uint64, err error) {
 	if logFileName(kind) == "" {
 		return 0, &DirError{Dir: path, What: fmt.Sprintf("log store %q is not known", kind), Hint: "use " + BoltLog + " or " + WALLog}
 	}
-	if _, err := os.Stat(filepath.Join(path, versionFile)); err != nil && !errors.Is(err, os.ErrPermission) { // OpenDir would make one
-		return 0, &DirError{Dir: path, What: "it is not a raftboard data directory: " + err.Error(), Cause: err, Hint: "give the node's --data-dir"}
-	}
-	d, err := OpenDir(path, Want{})
+	d, err := openExistingDir(path)
 	if err != nil {
 		return 0, err
 	}

@@ -118,6 +118,9 @@ func lockDir(path string) (*os.File, error) {
 }
 
 func (d *Dir) load(want Want) error {
+	if _, err := d.finishRecovery(func() {}); err != nil {
+		return err
+	}
 	version, err := os.ReadFile(filepath.Join(d.path, versionFile))
 	switch {
 	case errors.Is(err, os.ErrNotExist):

@@ -129,6 +129,9 @@ type Node struct {
 	opened   atomic.Bool           // raft is there
 	doubt    atomic.Pointer[error] // set while no majority of voters agrees on a digest
 
+	skipped    []string // snapshots that could not be read at the start
+	startIndex uint64   // of the one that could
+
 	levelLock chan struct{} // see lockLevel
 
 	failure atomic.Pointer[error]
@@ -258,6 +261,9 @@ func (n *Node) prepare(s Stores) error {
 		return err
 	}
 	snapshots.unreadable, snapshots.restored = unreadable, snap
+	if n.skipped = skippedSnapshots(s.Where, snap, unreadable); snap != nil {
+		n.startIndex = snap.Index
+	}
 	cleared, err := clearDivergentLog(s.Log, snap)
 	if err != nil {
 		return storeError(s.Where, err)
@@ -376,19 +382,6 @@ func (n *Node) LeaderChanged() <-chan struct{} {
 func (n *Node) IsLeader() bool {
 	_, ready := n.readyTerm()
 	return ready
-}
-
-// Snapshot takes a snapshot of the state and opens it. The caller closes the reader.
-func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint64, err error) {
-	f := n.raft.Snapshot()
-	if err := n.await(ctx, f); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-		return nil, 0, 0, &NotDone{Why: "no snapshot was taken: " + err.Error(), Cause: err}
-	}
-	meta, r, err := f.Open()
-	if err != nil {
-		return nil, 0, 0, &NotDone{Why: "the snapshot cannot be opened: " + err.Error(), Cause: err}
-	}
-	return r, meta.Index, meta.Term, nil
 }
 
 // Close ends the node and closes its stores. It does not hand the leadership over: StepDown

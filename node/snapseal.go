@@ -66,8 +66,10 @@ func (s sealedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, err
 		return nil, nil, err
 	}
 	seal := make([]byte, snapSealSize)
-	if _, err = io.ReadFull(rc, seal); err != nil {
+	if _, err = io.ReadFull(rc, seal); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("snapshot %s is cut off: %w", id, err)
+	} else if err != nil {
+		err = fmt.Errorf("snapshot %s cannot be read: %w", id, err)
 	} else if meta.ID != id || string(seal) != string(snapSeal(meta.Index, meta.Term)) {
 		err = fmt.Errorf("snapshot %s is of another entry than it says (%d): %w", id, meta.Index, errDamaged)
 	}

@@ -23,6 +23,7 @@ type Status struct {
 	Voters, Nonvoters []string
 	Contacts          map[string]Contact // of the other members; on the leader only
 	Note              error              // why it is not ready; nil when it is
+	Warning           string             // what an operator should know although the node works
 	Uptime            time.Duration
 	// OldestLog is the age of the oldest entry of the log; -1: not known. It should be several
 	// times what it takes to send a snapshot and to restore it, or a follower that needs one
@@ -59,6 +60,7 @@ func (n *Node) Status() Status {
 	}
 	s.LastRestore, s.SlowestStore = n.restores.restoreTook(), time.Duration(n.sentinel.stall.worst.Load())
 	s.SnapshotsSent = n.transport.sent.Load()
+	s.Warning = n.snapshotWarning(s.SnapshotIndex)
 	n.statusMembers(&s)
 	return s
 }

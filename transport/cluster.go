@@ -34,8 +34,14 @@ type clusterFace struct {
 
 // operator resolves who calls and requires the operator role.
 func (f clusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
+	return f.privileged(ctx, false)
+}
+
+// privileged admits an operator, and also the backup role if the call only reads.
+func (f clusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.Actor, error) {
 	actor, refused := f.service.resolveActor(ctx)
-	if refused == nil && !state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) {
+	allowed := state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) || onlyReads && state.ReadsEverything(actor)
+	if refused == nil && !allowed {
 		refused = refuse(boardpb.Code_CODE_FORBIDDEN, fmt.Sprintf("%s is not an operator", actor.Principal),
 			"use a credential with the operator role")
 	}
@@ -231,7 +237,7 @@ func (f clusterFace) StepDown(ctx context.Context, request *wirepb.StepDownReque
 
 // Settings reads the settings of the cluster, and changes those that are named.
 func (f clusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
-	actor, err := f.operator(ctx)
+	actor, err := f.privileged(ctx, request.GraceMs == nil)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +265,7 @@ func (f clusterFace) Settings(ctx context.Context, request *wirepb.SettingsReque
 // Snapshot takes a snapshot of this node's state and streams it. Any node can.
 func (f clusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
 	ctx := stream.Context()
-	actor, err := f.operator(ctx)
+	actor, err := f.privileged(ctx, true)
 	if err != nil {
 		return err
 	}

@@ -62,8 +62,8 @@ func (s *service) serveExport(ctx context.Context, actor *boardpb.Actor, request
 }
 
 func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.Result {
-	if !state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) {
-		r := refuse(boardpb.Code_CODE_FORBIDDEN, "an export takes the role operator", "use a credential of an operator")
+	if !state.ReadsEverything(actor) {
+		r := refuse(boardpb.Code_CODE_FORBIDDEN, "an export takes the role operator or backup", "use a credential with one of these roles")
 		r.Field = "operator"
 		return r
 	}

@@ -118,7 +118,7 @@ func (e *enlistment) claim(ctx context.Context) error {
 	for _, a := range answers {
 		e.takeDown(a)
 	}
-	return nil
+	return e.replacedError()
 }
 
 // keepAnnounced makes this member known and keeps it so until ctx ends: what others have
@@ -134,6 +134,9 @@ func (e *enlistment) keepAnnounced(ctx context.Context, n *node.Node) error {
 				return nil
 			}
 			e.renew(ctx, n)
+			if err := e.replacedError(); err != nil {
+				return err
+			}
 		}
 		if ctx.Err() != nil {
 			return nil
@@ -171,6 +174,7 @@ func (e *enlistment) renew(ctx context.Context, n *node.Node) {
 
 // sayRefused logs a refusal, and the way back where there is one.
 func (e *enlistment) sayRefused(a helloAnswer) {
+	e.noticeRecovery(a)
 	e.refusals.Do(func() {
 		if at := e.rivalOf(a); at != "" {
 			e.logger.Warn(rivalAt(at), "by", a.addr, "hint", rivalHint)

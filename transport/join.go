@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -50,6 +51,8 @@ type enlistment struct {
 	process  string         // tells this process from others with its id
 	asking   chan struct{}  // a token for each known address that is being asked
 	refusals rate.Sometimes // how often a refusal is logged
+
+	replacedBy atomic.Pointer[helloAnswer] // see noticeRecovery
 
 	enlisted chan struct{} // closed when the directory belongs to a cluster
 	once     sync.Once

@@ -48,9 +48,9 @@ func backupFor(ctx context.Context, view *state.View, b *state.Board) (state.Bac
 }
 
 // matchBackupDigest makes describe show the digest of the caller's own export, because scripts compare the
-// two. That can take a walk over the board, so it is only for operators: nobody else can export.
+// two. That can take a walk over the board, so it is only for those who can export.
 func matchBackupDigest(ctx context.Context, view *state.View, actor *boardpb.Actor, answer *wirepb.DescribeAnswer) {
-	if answer.GetDigest() == nil || !state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) {
+	if answer.GetDigest() == nil || !state.ReadsEverything(actor) {
 		return
 	}
 	if backup, refused := backupFor(ctx, view, view.Board(answer.Head.Name)); refused == nil {

@@ -207,6 +207,9 @@ func (e *enlistment) announce(ctx context.Context, n *node.Node) error {
 		for _, a := range answers {
 			e.takeDown(a)
 		}
+		if err := e.replacedError(); err != nil {
+			return err
+		}
 		if e.recorded(n) && n.Ready() == nil {
 			return nil
 		}

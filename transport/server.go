@@ -144,7 +144,7 @@ func (s *Server) assemble() (err error) {
 	}
 	cfg.warnOfLocalRaftPort()
 	s.wire.named(self.GrpcAddr, self.RaftAddr)
-	s.book = openAddressBook(filepath.Join(cfg.DataDir, "addresses.json"), cfg.Logger.Named("addresses"))
+	s.book = openAddressBook(filepath.Join(cfg.DataDir, node.AddressBookFile), cfg.Logger.Named("addresses"))
 	s.enlist = newEnlistment(cfg, self, s.dir, s.book, s.wire)
 	s.links = newPeerLinks(self.Id, s.enlist.clusterID, s.book, s.wire)
 	s.service = &service{

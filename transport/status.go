@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"path/filepath"
@@ -93,6 +94,7 @@ func (s *service) status(ctx context.Context, actor *boardpb.Actor, local bool) 
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards))
 	}
+	answer.Warnings = append(answer.Warnings, snapshotWarnings(answer.Nodes)...)
 	for _, state := range answer.Nodes { // suffrage as this node knows it
 		if slices.Contains(own.Nonvoters, state.Id) {
 			state.Suffrage = "nonvoter"
@@ -184,7 +186,7 @@ func (s *service) ownState() *wirepb.NodeState {
 	own, view := n.Status(), n.View()
 	state.Role, state.Suffrage = own.Role, own.Suffrage
 	if state.Note == "" {
-		state.Note = s.surplusNote(own)
+		state.Note = cmp.Or(own.Warning, s.surplusNote(own))
 	}
 	state.Term, state.Applied, state.Commit = own.Term, own.Applied, own.Commit
 	state.LastLog, state.FirstLog, state.SnapshotIndex = own.LastLog, own.FirstLog, own.SnapshotIndex

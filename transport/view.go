@@ -14,7 +14,7 @@ import (
 // viewFor renders a view for the principal of the call: what it wrote itself is left out.
 func viewFor(b *state.Board, actor *boardpb.Actor, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	v, refused := view.Render(b, view.Request{Viewer: state.Principal(actor),
-		Everything: state.HasRole(actor, boardpb.Role_ROLE_OPERATOR),
+		Everything: state.ReadsEverything(actor),
 		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce})
 	if refused != nil {
 		return board.Explain(refused)

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -26,6 +28,16 @@ func capWarnings(boards []*wirepb.BoardRow) (warnings []string) {
 		}
 		warnings = append(warnings, fmt.Sprintf("board %[1]s is %[2]d %% full: remove finished items with `raftboard purge PATTERN --state done -b %[1]s`, "+
 			"or raise the cap with `raftboard board settings max_board_bytes=N -b %[1]s`", b.Name, percent(b)))
+	}
+	return warnings
+}
+
+// snapshotWarnings names the nodes that found a damaged snapshot when they started.
+func snapshotWarnings(nodes []*wirepb.NodeState) (warnings []string) {
+	for _, n := range nodes {
+		if strings.HasPrefix(n.Note, node.SkippedSnapshotNote) {
+			warnings = append(warnings, "node "+n.Name+" "+n.Note)
+		}
 	}
 	return warnings
 }

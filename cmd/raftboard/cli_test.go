@@ -128,7 +128,7 @@ func lines() map[string]string {
 // offline verbs need no node.
 func offline(name string) bool {
 	switch name {
-	case "serve", "dev", "bench", "demo", "demo-node", "demo-worker", "version", "completion", "docs", "snapshot inspect", "log convert", "board replay", "no-help", "cert ca", "cert ensure", "cert issue", "cert show", "mcp config":
+	case "serve", "dev", "bench", "demo", "demo-node", "demo-worker", "version", "completion", "docs", "snapshot inspect", "log convert", "recover", "board replay", "no-help", "cert ca", "cert ensure", "cert issue", "cert show", "mcp config":
 		return true
 	}
 	return false

@@ -37,5 +37,6 @@ func (a *app) logConvertCommand() *cobra.Command {
 		}})
 	c.Flags().StringVar(&to, "to", "", "boltdb or wal")
 	c.Flags().StringVar(&dir, "data-dir", "/var/lib/raftboard", "of the node")
+	fromEnv(c.Flags(), "data-dir")
 	return c
 }

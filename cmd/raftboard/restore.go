@@ -27,7 +27,7 @@ const whatARestoreDoes = "A restored board is what it was when it was saved, as 
 func (a *app) snapshotRestoreCommand() *cobra.Command {
 	var yes confirmFlags
 	var only []string
-	var newCluster bool
+	var newCluster, withCredentials bool
 	c := leaf(verb{use: "restore FILE", short: "Bring back the boards of a snapshot, in a running cluster (operator)",
 		long: whatARestoreDoes + "\n" +
 			"Each board is restored as a whole or not at all. Boards that the file does not hold, the nodes and the settings of the\n" +
@@ -60,10 +60,15 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 					boards = append(boards, view.Board(name))
 				}
 			}
-			return a.restore(ctx, c, boards, yes, args[0])
+			credentials, err := a.credentialsToRestore(ctx, c, header.GetCluster(), withCredentials)
+			if err != nil {
+				return err
+			}
+			return a.restore(ctx, c, boards, credentials, yes, args[0])
 		}})
 	c.Flags().StringSliceVar(&only, "only", nil, "only these boards of the file")
 	c.Flags().BoolVar(&newCluster, "new-cluster", false, "the snapshot is of another cluster than this one")
+	c.Flags().BoolVar(&withCredentials, "with-credentials", false, "also restore the tokens and client certificates that this cluster lacks")
 	yes.declare(c.Flags())
 	return c
 }
@@ -84,7 +89,7 @@ func (a *app) boardImportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.restore(ctx, c, []*state.Board{b}, yes, args[0])
+			return a.restore(ctx, c, []*state.Board{b}, nil, yes, args[0])
 		}})
 	yes.declare(c.Flags())
 	return c
@@ -133,7 +138,7 @@ func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, o
 }
 
 // restore replaces boards one after the other, after it said which.
-func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, yes confirmFlags, path string) error {
+func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, credentials []*boardpb.CredentialPut, yes confirmFlags, path string) error {
 	answer, err := c.Boards(ctx)
 	if err != nil {
 		return refused(err)
@@ -152,6 +157,9 @@ func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, yes c
 			now = fmt.Sprintf("in the place of the one at rev %d", row.GetRev())
 		}
 		plan = append(plan, fmt.Sprintf("board %s as it was at rev %d, %s", b.Name(), b.Rev(), now))
+	}
+	if len(credentials) > 0 {
+		plan = append(plan, fmt.Sprintf("%d of the saved credentials", len(credentials)))
 	}
 	if len(plan) == 0 {
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: path + " holds no board", Hint: "raftboard snapshot inspect " + nextstep.Quote(path)}
@@ -172,7 +180,8 @@ func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, yes c
 		view.Lines, view.Names = append(view.Lines, o), append(view.Names, b.Name())
 		table.Row(b.Name(), num(r.GetRev()), r.GetIncarnation(), was)
 	}
-	return a.printRestored(view)
+	// Credentials come last, so that no worker gets in before its board is back.
+	return errors.Join(a.printRestored(view), a.restoreCredentials(ctx, c, credentials))
 }
 
 func (a *app) printRestored(view render.View) error {

@@ -48,7 +48,7 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 }
 
 func roleWords() (words []string) {
-	for role := boardpb.Role_ROLE_WORKER; role <= boardpb.Role_ROLE_OBSERVER; role++ {
+	for role := boardpb.Role_ROLE_WORKER; role <= boardpb.Role_ROLE_BACKUP; role++ {
 		words = append(words, jsonform.RoleWord(role))
 	}
 	return words

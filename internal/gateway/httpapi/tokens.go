@@ -38,7 +38,7 @@ func listTokens(q *request, _ *struct{}) (jsonform.Object, error) {
 
 func createToken(q *request, in *struct {
 	Principal   string   `json:"principal" required:"true" doc:"The name that signs the holder's work."`
-	Roles       []string `json:"roles" enum:"worker orchestrator supervisor operator digester observer" doc:"The default is worker."`
+	Roles       []string `json:"roles" enum:"worker orchestrator supervisor operator digester observer backup" doc:"The default is worker."`
 	Boards      []string `json:"boards" doc:"The boards that it reaches. The default is all."`
 	Keys        []string `json:"keys" doc:"Patterns of the keys that it reaches. The default is everything on its boards."`
 	TTLMs       millis   `json:"ttl_ms" doc:"How long it is valid. By default, or with 0, it is valid until it is revoked."`

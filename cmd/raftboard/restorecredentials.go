@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"raftboard/client"
+	"raftboard/fsm"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+)
+
+// validCredentials lists the saved credentials that were not revoked and would not have expired by now, each with the
+// time that it has left.
+func validCredentials(saved *boardpb.ClusterRecord) (valid []*boardpb.CredentialPut) {
+	now := saved.GetTMs() + max(0, time.Now().UnixMilli()-saved.GetWallMs())
+	for _, c := range saved.GetCredentials() {
+		if c.RevokedBy == "" && (c.ExpiresTMs == 0 || c.ExpiresTMs > now) {
+			valid = append(valid, &boardpb.CredentialPut{Credential: c, TtlMs: max(0, c.ExpiresTMs-now)})
+		}
+	}
+	return valid
+}
+
+// missingCredentials leaves out those that the cluster has a record of, so a revoked one stays revoked.
+func missingCredentials(saved, live *boardpb.ClusterRecord) []*boardpb.CredentialPut {
+	known := map[string]bool{}
+	for _, c := range live.GetCredentials() {
+		known[c.Id] = true
+	}
+	return slices.DeleteFunc(validCredentials(saved), func(put *boardpb.CredentialPut) bool {
+		return known[put.Credential.Id] || board.CredentialOfCertificate(live, []string{put.Credential.Certificate}) != nil
+	})
+}
+
+// credentialsToRestore returns what --with-credentials adds. Without the flag, it says what is left out.
+func (a *app) credentialsToRestore(ctx context.Context, c *conn, saved *boardpb.ClusterRecord, wanted bool) ([]*boardpb.CredentialPut, error) {
+	live, err := c.Boards(ctx)
+	if err != nil {
+		return nil, refused(err)
+	}
+	missing := missingCredentials(saved, live.GetCluster())
+	if !wanted {
+		if len(missing) > 0 {
+			a.warn("warning: this cluster lacks %d of the snapshot's tokens and client certificates; add --with-credentials to restore them too", len(missing))
+		}
+		return nil, nil
+	}
+	for _, put := range missing {
+		command := &boardpb.Command{Op: &boardpb.Command_CredentialPut{CredentialPut: put}}
+		if r := fsm.CheckLevel(command, live.GetCluster().GetLevel()); r != nil {
+			r.Message = fmt.Sprintf("the credential of %s: %s", put.Credential.Principal, r.Message)
+			return nil, refused(&client.Error{Result: r})
+		}
+	}
+	return missing, nil
+}
+
+func (a *app) restoreCredentials(ctx context.Context, c *conn, credentials []*boardpb.CredentialPut) error {
+	for _, put := range credentials {
+		if err := c.RestoreCredential(ctx, put.Credential, time.Duration(put.TtlMs)*time.Millisecond); err != nil {
+			return refused(err)
+		}
+		a.warn("restored credential %s of %s", put.Credential.Id, put.Credential.Principal)
+	}
+	return nil
+}

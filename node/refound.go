@@ -1,0 +1,159 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftboard/fsm"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/platform"
+)
+
+// A recovery builds the new data in stagingDir, and then commits by writing recoveringVersion into the version
+// file. From then on, whoever opens the directory completes the swap. An older binary refuses that version.
+// Everything stays inside the data directory, because it is often a mount point.
+const (
+	stagingDir        = "recovery.tmp"
+	keptDirPrefix     = "before-recovery-"
+	recoveringVersion = "raftboard recovery %d\n"
+)
+
+// AddressBookFile is the file of a data directory that remembers the other members' addresses.
+const AddressBookFile = "addresses.json"
+
+// A recovered cluster's ID is that of the original cluster, recoveryMark, and the time of the recovery. Every
+// member therefore knows what its cluster replaces, without any new stored field.
+const recoveryMark = ".r"
+
+func splitClusterID(id string) (origin string, recoveredMs int64) {
+	origin, suffix, _ := strings.Cut(id, recoveryMark)
+	recoveredMs, _ = strconv.ParseInt(suffix, 10, 64) // 0 if it was never recovered
+	return origin, recoveredMs
+}
+
+// Replaces tells whether a recovery founded the first cluster in the place of the second.
+func Replaces(clusterID, otherID string) bool {
+	origin, recovered := splitClusterID(clusterID)
+	otherOrigin, otherRecovered := splitClusterID(otherID)
+	return origin == otherOrigin && recovered > otherRecovered
+}
+
+// recoverAt calls moment after each change on the disk.
+func (s *Survivor) recoverAt(now time.Time, moment func()) (clusterID, keptIn string, err error) {
+	d, identity := s.dir, s.Identity
+	origin, previous := splitClusterID(identity.ClusterID)
+	recoveredMs := max(now.UnixMilli(), previous+1)
+	identity.ClusterID, identity.HasState = origin+recoveryMark+strconv.FormatInt(recoveredMs, 10), false
+	if identity.NodeID, err = NewID(); err != nil {
+		return "", "", err
+	}
+	old := recordOf(s.View().Cluster(), s.Identity.NodeID)
+	s.fsm.Recover(fsm.Recovery{Index: s.Index + 1, Term: s.Term + 1, WallMs: now.UnixMilli(), Entropy: rand.Uint64(),
+		Self: &boardpb.Node{Id: identity.NodeID, Name: identity.NodeName, RaftAddr: old.GetRaftAddr(), GrpcAddr: old.GetGrpcAddr(),
+			Version: old.GetVersion(), MaxLevel: s.View().Cluster().Level}}) // the node reports its own level when it starts
+
+	staged := &Dir{path: filepath.Join(d.path, stagingDir), id: identity}
+	if err := s.stage(staged, moment); err != nil {
+		return "", "", &DirError{Dir: d.path, Cause: errors.Join(err, removeDurably(staged.path)),
+			What: "the recovered data cannot be written: " + err.Error(),
+			Hint: "the old data is unchanged; make room for one more snapshot, or copy the directory to another volume, and try again"}
+	}
+	moment()
+	if err := d.write(versionFile, fmt.Appendf(nil, recoveringVersion, recoveredMs)); err != nil {
+		return "", "", err
+	}
+	moment()
+	keptIn, err = d.finishRecovery(moment)
+	return identity.ClusterID, keptIn, err
+}
+
+func (s *Survivor) stage(staged *Dir, moment func()) error {
+	// This rename fails if the Raft folder is on another volume. The swap would, too, but after the commit.
+	probe := filepath.Join(s.dir.path, raftDirName, stagingDir)
+	if err := errors.Join(removeDurably(staged.path), os.MkdirAll(probe, 0o700), os.Rename(probe, staged.path)); err != nil {
+		return errors.Join(err, os.RemoveAll(probe))
+	}
+	stores, err := OpenStores(staged, nil)
+	if err != nil {
+		return err
+	}
+	moment()
+	if err := errors.Join(s.writeFirstSnapshot(stores, staged.id.NodeID), stores.close()); err != nil {
+		return err
+	}
+	return platform.GiveToDirectoryOwner(s.dir.path, stagingDir)
+}
+
+// writeFirstSnapshot stores the state with a membership of one, and proves that a node can start from it.
+func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
+	index, term, snapshots := s.View().Applied(), s.View().Term(), sealedSnapshots{stores.Snapshots}
+	content, err := s.fsm.Snapshot()
+	if err != nil {
+		return err
+	}
+	defer content.Release()
+	address, encoder := raft.NewInmemTransport(raft.ServerAddress(nodeID)) // the store only encodes addresses with it
+	alone := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(nodeID), Address: address}}}
+	sink, err := snapshots.Create(raft.SnapshotVersionMax, index, term, alone, index, encoder)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(content.Persist(sink), stores.Stable.SetUint64([]byte("CurrentTerm"), term)); err != nil {
+		return err
+	}
+	_, written, err := snapshots.Open(sink.ID())
+	if err != nil {
+		return err
+	}
+	return s.fsm.Restore(written)
+}
+
+// finishRecovery completes a committed recovery, if there is one. Each of its steps can be repeated.
+func (d *Dir) finishRecovery(moment func()) (keptIn string, err error) {
+	var recoveredMs int64
+	version, _ := os.ReadFile(filepath.Join(d.path, versionFile)) // load reports a fault of this file
+	if _, err := fmt.Sscanf(string(version), recoveringVersion, &recoveredMs); err != nil {
+		return "", nil
+	}
+	keptName := keptDirPrefix + time.UnixMilli(recoveredMs).UTC().Format("20060102T150405.000Z")
+	keptIn, staged := filepath.Join(d.path, keptName), filepath.Join(d.path, stagingDir)
+	version = fmt.Appendf(nil, "raftboard %d\n", dirFormat)
+	steps := []func() error{func() error { return errors.Join(os.MkdirAll(keptIn, 0o700), syncDir(d.path)) }}
+	for _, name := range []string{intentFile, AddressBookFile, raftDirName, identityFile} {
+		steps = append(steps,
+			func() error { return moveOnce(name, d.path, keptIn) },
+			func() error { return moveOnce(name, staged, d.path) })
+	}
+	steps = append(steps,
+		func() error { return ReplaceFile(filepath.Join(keptIn, versionFile), version) },
+		func() error { return platform.GiveToDirectoryOwner(d.path, keptName) },
+		func() error { return removeDurably(staged) },
+		func() error { return ReplaceFile(filepath.Join(d.path, versionFile), version) })
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return "", storeError(d.path, fmt.Errorf("its recovery is not finished: %w", err))
+		}
+		moment()
+	}
+	return keptIn, nil
+}
+
+// moveOnce moves an entry to another folder durably, unless that folder has it already or the first one lacks it.
+func moveOnce(name, from, to string) error {
+	if _, err := os.Lstat(filepath.Join(to, name)); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	err := os.Rename(filepath.Join(from, name), filepath.Join(to, name))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return errors.Join(err, syncDir(to), syncDir(from))
+}

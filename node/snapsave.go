@@ -1,0 +1,52 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// Snapshot takes a snapshot of the state and opens it. The caller closes the reader.
+func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint64, err error) {
+	if low := n.space.low.Load(); low != nil { // a snapshot that fills the disk would end the node
+		if free, err := n.stores.Free(); err == nil && free < 2*n.View().StateBytes()+bytesPerMiB {
+			return nil, 0, 0, &NotDone{Why: "a snapshot may not fit: " + (*low).Error(), Cause: *low,
+				Hint: "take it at another node with --node, or use raftboard board snapshot, which needs no space on the node"}
+		}
+	}
+	future := n.raft.Snapshot()
+	open := future.Open
+	if err := n.await(ctx, future); errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		open = n.openStoredSnapshot
+	} else if err != nil {
+		return nil, 0, 0, &NotDone{Why: "no snapshot was taken: " + err.Error(), Cause: err}
+	}
+	meta, r, err := open()
+	if err != nil {
+		return nil, 0, 0, &NotDone{Why: "no snapshot can be opened: " + err.Error(), Cause: err,
+			Hint: "try again, or at another node; if the majority is lost for good, see raftboard recover --help"}
+	}
+	return r, meta.Index, meta.Term, nil
+}
+
+// openStoredSnapshot serves a node that has applied nothing since its start. Its newest snapshot is a backup only
+// if the log holds no later write.
+func (n *Node) openStoredSnapshot() (*raft.SnapshotMeta, io.ReadCloser, error) {
+	metas, err := n.stores.Snapshots.List()
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(metas) == 0 {
+		return nil, nil, errors.New("this node has not applied its log yet")
+	}
+	for i := n.raft.LastIndex(); i > metas[0].Index; i-- {
+		var entry raft.Log
+		if err := n.stores.Log.GetLog(i, &entry); err != nil || entry.Type == raft.LogCommand {
+			return nil, nil, errors.Join(fmt.Errorf("this node has not applied its log yet, from entry %d on", metas[0].Index+1), err)
+		}
+	}
+	return n.stores.Snapshots.Open(metas[0].ID)
+}

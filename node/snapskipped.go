@@ -1,0 +1,39 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+)
+
+// skippedSnapshots lists the snapshots that are newer than the restored one, which may be nil. It also looks into the
+// folder, because the library does not even list a snapshot whose metadata is damaged.
+func skippedSnapshots(dataDir string, restored *raft.SnapshotMeta, unreadable map[string]bool) []string {
+	skipped := slices.Sorted(maps.Keys(unreadable))
+	folders, _ := os.ReadDir(filepath.Join(dataDir, raftDirName, "snapshots")) // stores in memory have none
+	for _, folder := range folders {
+		var term, index uint64
+		_, err := fmt.Sscanf(folder.Name(), "%d-%d-", &term, &index)
+		if err == nil && !unreadable[folder.Name()] && (restored == nil || index > restored.Index) {
+			skipped = append(skipped, folder.Name())
+		}
+	}
+	return skipped
+}
+
+// SkippedSnapshotNote begins the text of Status.Warning after a start from an older snapshot.
+const SkippedSnapshotNote = "started from older data and its log"
+
+// snapshotWarning lasts until the node has a new snapshot.
+func (n *Node) snapshotWarning(newest uint64) string {
+	if len(n.skipped) == 0 || newest > n.startIndex {
+		return ""
+	}
+	return fmt.Sprintf("%s, because snapshot %s cannot be read: check its disk; `raftboard snapshot save check.snap --node %s` writes a new one",
+		SkippedSnapshotNote, strings.Join(n.skipped, ", "), n.cfg.Name)
+}

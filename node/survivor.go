@@ -1,0 +1,142 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftboard/fsm"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Survivor is all that a stopped node has: its newest readable snapshot, and every log entry after it. Nobody
+// can say any more which of the last entries were committed, so all of them count.
+type Survivor struct {
+	Identity    Identity
+	Term, Index uint64          // of the last entry; the best survivor has the highest term, and then the highest index
+	Voters      []*boardpb.Node // of the lost cluster
+	Skipped     []string        // newer snapshots that cannot be read
+
+	dir *Dir
+	fsm *fsm.FSM
+}
+
+const otherSurvivorHint = "try another node's data directory, or restore a backup into a new cluster (docs/backup.md)"
+
+// OpenSurvivor reads a data directory, and keeps it locked until Close.
+func OpenSurvivor(path string) (*Survivor, error) {
+	d, err := openExistingDir(path)
+	if err != nil {
+		return nil, err
+	}
+	s := &Survivor{dir: d, Identity: d.Identity()}
+	if err := s.read(); err != nil {
+		// The usual advice is to rejoin with an empty directory. That needs a healthy cluster.
+		var dirErr *DirError
+		if errors.As(err, &dirErr) && !errors.Is(err, fsm.ErrNewer) && !errors.Is(err, os.ErrPermission) {
+			dirErr.Hint = otherSurvivorHint
+		}
+		return nil, errors.Join(err, d.Close())
+	}
+	return s, nil
+}
+
+// openExistingDir is OpenDir for a command that must not create a directory.
+func openExistingDir(path string) (*Dir, error) {
+	if _, err := os.Stat(filepath.Join(path, versionFile)); err != nil && !errors.Is(err, os.ErrPermission) {
+		return nil, &DirError{Dir: path, What: "it is not a raftboard data directory: " + err.Error(), Cause: err, Hint: "give the node's --data-dir"}
+	}
+	return OpenDir(path, Want{})
+}
+
+// View is the survivor's state.
+func (s *Survivor) View() *state.View { return s.fsm.View() }
+
+// Close unlocks the directory.
+func (s *Survivor) Close() error { return s.dir.Close() }
+
+func (s *Survivor) read() (err error) {
+	empty := &DirError{Dir: s.dir.path, What: "it has never received a cluster's data"}
+	if !s.Identity.HasState {
+		return empty
+	}
+	stores, err := OpenStores(s.dir, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stores.close()) }()
+	stores.Snapshots = sealedSnapshots{stores.Snapshots}
+	var unknownEntry error
+	s.fsm = fsm.New(fsm.Options{Fatal: func(err error) { unknownEntry = err }, Unheard: func() bool { return true }})
+	snap, unreadable, err := checkSnapshots(stores, func(id string) error {
+		_, content, err := stores.Snapshots.Open(id)
+		if err != nil {
+			return err
+		}
+		return s.fsm.Restore(content)
+	}, s.Identity.NodeID, func(string, ...any) {})
+	if err != nil {
+		return err
+	}
+	s.Skipped = skippedSnapshots(stores.Where, snap, unreadable)
+	members, err := s.replay(stores.Log, snap)
+	switch {
+	case unknownEntry != nil:
+		return unknownEntry
+	case err != nil:
+		return storeError(s.dir.path, err)
+	case s.Index == 0:
+		return empty
+	}
+	for _, member := range members.Servers {
+		if record := recordOf(s.View().Cluster(), string(member.ID)); record != nil && member.Suffrage == raft.Voter {
+			s.Voters = append(s.Voters, record)
+		}
+	}
+	return nil
+}
+
+// undeletableLog lets clearDivergentLog give its verdict without acting on it.
+type undeletableLog struct{ raft.LogStore }
+
+func (undeletableLog) DeleteRange(_, _ uint64) error { return nil }
+
+// replay applies the entries after the snapshot, which may be nil, and returns the newest membership.
+func (s *Survivor) replay(log raft.LogStore, snap *raft.SnapshotMeta) (members raft.Configuration, err error) {
+	if snap != nil {
+		s.Term, s.Index, members = snap.Term, snap.Index, snap.Configuration
+	}
+	if divergent, err := clearDivergentLog(undeletableLog{log}, snap); divergent || err != nil {
+		return members, err
+	}
+	last, err := log.LastIndex()
+	if err != nil {
+		return members, err
+	}
+	for ; s.Index < last; s.Index++ {
+		var entry raft.Log
+		if err := log.GetLog(s.Index+1, &entry); err != nil {
+			return members, fmt.Errorf("log entry %d cannot be read: %w", s.Index+1, err)
+		}
+		s.Term = entry.Term
+		switch entry.Type {
+		case raft.LogConfiguration:
+			members = raft.DecodeConfiguration(entry.Data)
+			s.fsm.Apply(&entry)
+		case raft.LogCommand:
+			s.fsm.Apply(&entry)
+		}
+	}
+	return members, nil
+}
+
+// Recover makes the directory the only member of a new cluster. It returns the cluster's ID, and the folder that
+// holds the old data. After a crash the directory opens either as it was, or recovered.
+func (s *Survivor) Recover() (clusterID, keptIn string, err error) {
+	return s.recoverAt(time.Now(), func() {})
+}
