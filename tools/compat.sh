@@ -3,6 +3,7 @@
 #   tools/compat.sh                 everything
 #   tools/compat.sh api             only the Go API and the protocol
 #   tools/compat.sh test [FLAGS]    only data, logs, upgrade and clients; FLAGS go to go test
+#   tools/compat.sh binary          prints the path of the released binary
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
@@ -17,6 +18,14 @@ if [ ! -d "$old" ]; then
 fi
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+
+# build_released builds once. The rename keeps a concurrent run from seeing half a file.
+build_released() {
+  if [ ! -x "$old.bin" ]; then
+    go build -C "$old" -buildvcs=false -o "$old.bin.$$" ./cmd/raftboard
+    mv "$old.bin.$$" "$old.bin"
+  fi
+}
 
 check_api() {
   packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf
@@ -41,15 +50,16 @@ check_behaviour() {
   sed -i.orig 's/freeAddr(ts)/unusedAddr()/' "$old/cmd/raftboard/main_test.go"
   sed -i.orig -f deploy/internal/compat/testdata/scripts.sed "$old"/cmd/raftboard/testdata/script/*.txtar
   cp -R deploy/internal/compat/testdata/overlay/. "$old"
-  go build -C "$old" -buildvcs=false -o "$scratch/old" ./cmd/raftboard
+  build_released
   go build -o "$scratch/new" ./cmd/raftboard
-  COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$scratch/old COMPAT_NEW_BINARY=$scratch/new \
+  COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$old.bin COMPAT_NEW_BINARY=$scratch/new \
     go test -vet=off -tags compat -count 1 ./deploy/internal/compat "$@"
 }
 
 case ${1:-all} in
   api) check_api ;;
   test) check_behaviour "${@:2}" ;;
+  binary) build_released; echo "$old.bin" ;;
   all) check_api; check_behaviour ;;
-  *) echo "usage: tools/compat.sh [api | test [FLAGS]]" >&2; exit 2 ;;
+  *) echo "usage: tools/compat.sh [api | binary | test [FLAGS]]" >&2; exit 2 ;;
 esac

@@ -91,7 +91,7 @@ func shownCluster(view *state.View, actor *boardpb.Actor) *boardpb.ClusterRecord
 		return view.Cluster()
 	}
 	shown := proto.CloneOf(view.Cluster())
-	if !state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) {
+	if !state.ReadsEverything(actor) {
 		shown.Credentials = slices.DeleteFunc(shown.Credentials, func(c *boardpb.Credential) bool { return c.Id != actor.Credential })
 	}
 	for _, c := range shown.Credentials {

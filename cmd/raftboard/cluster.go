@@ -18,7 +18,7 @@ import (
 // clusterCommands are the verbs of whoever runs the nodes.
 func (a *app) clusterCommands() []*cobra.Command {
 	return []*cobra.Command{a.serveCommand(), a.devCommand(), a.demoCommand(), a.demoNodeCommand(), a.demoWorkerCommand(),
-		a.statusCommand(), a.nodeCommand(), a.snapshotCommand(), a.logCommand(), a.certCommand(), a.tokenCommand()}
+		a.statusCommand(), a.nodeCommand(), a.snapshotCommand(), a.recoverCommand(), a.logCommand(), a.certCommand(), a.tokenCommand()}
 }
 
 type statusFlags struct {

@@ -20,7 +20,7 @@ func TestReleasedDataIsRecoveredForBothBinaries(t *testing.T) {
 			}
 			want := contents()
 			c.nodes[0].Kill()
-			c.run(newBinary, "recover --yes --data-dir "+c.nodes[0].Dir)
+			c.run(newBinary, "recover --yes --data-dir "+c.nodes[0].Name)
 			for _, binary := range []string{oldBinary, newBinary} {
 				c.restart(0, binary)
 				if got := contents(); got != want {

@@ -1,0 +1,141 @@
+//go:build deploy
+
+package runbooks
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"raftboard/deploy/internal/machines"
+)
+
+func TestLostMajority(t *testing.T) {
+	c := start(t, "docs/lost-majority.md")
+	const claim = "raftboard claim claims/job --takeover -o 'template={{.generation}}' --token-file worker.token"
+	c.Eventually(claim + "; export incarnation=$(raftboard board describe -o 'template={{.incarnation}}')")
+	c.wantData("n3")
+	c.On("n3").Run("systemctl stop raftboard")
+	c.wantRefusal("ssh n3 raftboard recover --yes", "the majority may not be lost")
+	c.Eventually(claim + " > missed-generation")
+	c.On("n1").Run("systemctl kill -s KILL raftboard")
+	c.replaceMachines("n2")
+
+	c.wantText(c.follow("1. Look at the survivor"), "voters n1,n2,n3")
+	c.wantRefusal("ssh n3 raftboard recover", "NODE n3")
+	c.follow("2. Recover it")
+	c.On("n3").Run(`test -d /var/lib/raftboard/before-recovery-*/raft; test -z "$(find /var/lib/raftboard ! -user raftboard)"`)
+	c.wantData("n3")
+	c.Eventually("test $(" + claim + ") -gt $(<missed-generation)")
+	c.wantRefusal("raftboard append facts/stale 1 --incarnation $incarnation", "reset")
+
+	c.On("n1").Eventually("systemctl start raftboard || true; journalctl | grep 'replaced by a recovery'")
+	c.follow("If a lost node returns")
+	c.Run("export lost=n2")
+	c.follow("3. Go back to three nodes")
+	c.On("n3").Destroy()
+	c.wantData("n1", "n2")
+}
+
+func TestUpgradeAndReturn(t *testing.T) {
+	t.Parallel()
+	build := exec.Command(filepath.Join(machines.Repository(t), "tools/compat.sh"), "binary")
+	build.Stderr = os.Stderr
+	path, err := build.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	released := machines.Quote(strings.TrimSpace(string(path)))
+	n := machines.New(t, "workstation", "n1", "n2", "n3")
+	for _, node := range nodes {
+		n.On(node).Run("install " + released + " /usr/bin/raftboard")
+	}
+	deploy(n)
+	c := fill(t, n, "docs/upgrade.md")
+	// The machines have the rest of the real package already.
+	c.WriteFile("deb/DEBIAN/control", "Package: raftboard\nVersion: 2\nArchitecture: all\nMaintainer: test\nDescription: the new binary\n")
+	c.Run("install -D /usr/bin/raftboard deb/usr/bin/raftboard; dpkg-deb -Znone --build deb raftboard.deb")
+	want := func(binary, level string) {
+		c.Run("for node in n1 n2 n3; do ssh $node 'cmp - /proc/$(</var/lib/standins/pid)/exe' <" + binary + "; done")
+		c.wantText(c.Eventually("raftboard status"), "FEATURE LEVEL "+level)
+		c.wantData(nodes...)
+	}
+	c.follow("1. Prepare", "2. Install the new version")
+	want("/usr/bin/raftboard", "1")
+	c.follow("Return to the old binary")
+	want(released, "1")
+	c.follow("2. Install the new version", "3. Raise the feature level")
+	want("/usr/bin/raftboard", "2")
+}
+
+func TestBackupAndRestore(t *testing.T) {
+	c := start(t, "docs/backup.md")
+	c.follow("Take backups")
+	const asBackup = `curl -s -w '%{http_code}' --cacert certs/ca.crt -H "Authorization: Bearer $(<backup.token)" `
+	c.wantText(c.Run(asBackup+"https://n1:8972/v1/tokens"), `"admin"`)
+	c.wantText(c.Run(asBackup+"-X DELETE https://n1:8972/v1/tokens/aaaaaaaa"), "forbidden")
+	c.Eventually("raftboard append facts/count 999")
+	c.follow("Choose a backup", "Restore into the same cluster")
+	c.wantData(nodes...)
+
+	c.replaceMachines(nodes...)
+	c.Run("rm -r certs admin.token; unset ${!RAFTBOARD_*}")
+	deploy(c.Network)
+	c.wantText(c.Run("raftboard snapshot restore $backup --new-cluster --dry-run"), "--with-credentials")
+	c.follow("Choose a backup", "Restore into a new cluster")
+	c.facts = 1
+	c.wantData(nodes...)
+}
+
+func TestReplaceANode(t *testing.T) {
+	c := start(t, "docs/replace-node.md")
+	c.On("n2").Run("systemctl stop raftboard; truncate -s 100 /var/lib/raftboard/raft/wal/*")
+	c.wantData("n1")
+	c.follow("1. Remove the old node", "2a. If the machine still works", "3. Wait for its vote")
+	c.wantData("n2")
+
+	c.replaceMachines("n2")
+	c.wantData("n1")
+	c.follow("1. Remove the old node", "2b. If the machine is new", "3. Wait for its vote")
+	c.On("n1").Destroy()
+	c.wantData("n2", "n3")
+}
+
+func TestFullDisk(t *testing.T) {
+	c := start(t, "docs/full-disk.md")
+	n2 := c.On("n2")
+	n2.Run(`systemctl stop raftboard; mkdir /mnt/small /mnt/large
+		mount -t tmpfs -o size=140m small /mnt/small; mount -t tmpfs large /mnt/large
+		cp -a /var/lib/raftboard /mnt/small; mount --bind /mnt/small/raftboard /var/lib/raftboard; systemctl start raftboard`)
+	fillDisk := func() {
+		n2.Run("cat /dev/zero >/mnt/small/junk || true")
+		c.Eventually("raftboard status | grep -E 'n2 .*(MiB are free|unreachable)'")
+		c.wantData("n1", "n3")
+		c.wantText(c.follow("1. See what uses the space"), "100%")
+	}
+	fillDisk()
+	n2.Run("rm /mnt/small/junk")
+	c.follow("2a. Make room", "3. Wait for the node")
+	fillDisk()
+	c.follow("2b. Or move to a larger volume", "3. Wait for the node")
+	c.On("n1").Destroy()
+	c.wantData("n2", "n3")
+}
+
+func TestRotateCertificates(t *testing.T) {
+	c := start(t, "docs/rotate-certificates.md")
+	const renew = "Renew the nodes' certificates"
+	c.Run(strings.ReplaceAll(machines.Blocks(t, c.page, renew)[0], "8760h", "1h"))
+	c.Eventually("raftboard status 2>&1 | grep 'warning.*certificate'")
+	c.follow(renew)
+	c.Eventually("for node in n1 n2 n3; do raftboard status --check --local --endpoints $node:8970; done")
+	for _, step := range []string{"1. Trust both authorities", "2. Switch to new certificates", "3. Drop the old authority"} {
+		c.follow(step)
+		c.wantData(nodes...)
+	}
+	const whoami = "curl -sS --fail --cacert certs/ca.crt https://n2:8972/v1/whoami"
+	c.Run(whoami + " --cert certs/n1.crt --key certs/n1.key")
+	c.wantRefusal(whoami+" --cert certs-until-*/n1.crt --key certs-until-*/n1.key", "curl: (")
+}
