@@ -34,6 +34,7 @@ func TestTheDeployPageGivesThreeSecuredNodes(t *testing.T) {
 	n := machines.SecuredCluster(t)
 	workstation := n.On("workstation")
 	contains(t, workstation.Follow(page, "4. Use the cluster"), `"principal":"worker-1"`)
+	contains(t, workstation.Run("curl --fail --cacert certs/ca.crt https://n1:8972/ui/"), "<html")
 	refuses(t, workstation, "curl --fail --cacert certs/ca.crt https://n1:8972/v1/whoami", "401")
 
 	workstation.Run(`openssl req -new -newkey ed25519 -nodes -subj /CN=plain -keyout plain.key |
