@@ -44,8 +44,8 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 		x.head.liveBytes -= MessageBytes(p)
 		if removable[n] {
 			removed = append(removed, n)
-			x.messages.put(numberKey(n), p, true)
-			x.readers.put(MessageKey(n), nil, true)
+			messageTable.put(x, numberKey(n), p, true)
+			readerTable.put(x, MessageKey(n), nil, true)
 			continue
 		}
 		stub := withoutText(p)
@@ -54,7 +54,7 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 			stub.Archived.Removed = removed
 		}
 		x.head.liveBytes += MessageBytes(stub)
-		x.messages.put(numberKey(n), stub, false)
+		messageTable.put(x, numberKey(n), stub, false)
 	}
 }
 
@@ -198,7 +198,7 @@ func (b *Board) steps(desk string, from uint64, each func(record *boardpb.Posted
 func (b *Board) LastRemoved(desk string, from, through uint64) (last uint64) {
 	began := uint64(0)
 	if b.execution != "" {
-		b.executions.ascend("", b.at, func(_ string, e *boardpb.Execution) bool {
+		executionTable.in(b.published).ascend("", b.at, func(_ string, e *boardpb.Execution) bool {
 			if e.Id == b.execution {
 				began = e.Rev
 			}

@@ -6,6 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var auditTable = new(plainTable[*boardpb.AuditRecord]) // constant: by number
+
 // Modified are the keys of a phase's data that this Txn changes, sorted, as far as a record of
 // the audit holds them, and how many it leaves out.
 func (x *Txn) Modified(phase string) (keys []string, omitted int) {
@@ -27,10 +29,10 @@ func (x *Txn) Modified(phase string) (keys []string, omitted int) {
 func (x *Txn) PutAudit(a *boardpb.AuditRecord) (number uint64) {
 	a.Number, a.TMs, a.WallMs = x.head.nextAudit, x.T(), x.Wall()
 	a.ActingFor, a.Execution = x.actingBy(), x.head.execution
-	x.audit.put(numberKey(a.Number), a, false)
+	auditTable.put(x, numberKey(a.Number), a, false)
 	x.head.nextAudit++
 	for n := 0; n < 4 && x.head.nextAudit-x.head.oldestAudit > x.b.maxAudit(); n++ {
-		x.audit.put(numberKey(x.head.oldestAudit), nil, true)
+		auditTable.put(x, numberKey(x.head.oldestAudit), nil, true)
 		x.head.oldestAudit++
 	}
 	return a.Number
@@ -42,20 +44,20 @@ func (x *Txn) PutRefusal(a *boardpb.AuditRecord) {
 	r := x.rate(a.Agent)
 	if r.Audited < NotesPerSecond {
 		r.Audited++
-		x.rates.put(a.Agent, r, false)
+		rateTable.put(x, a.Agent, r, false)
 		x.PutAudit(a)
 		return
 	}
-	sum, known := lookup(&x.audit, &x.b.audit, numberKey(r.Summed))
+	sum, known := lookup(x, auditTable, numberKey(r.Summed))
 	if known && r.Summed > 0 {
 		next := cloneAudit(sum)
 		next.Count, next.TMs, next.WallMs, next.Rev = sum.Count+1, x.T(), x.Wall(), a.Rev
-		x.audit.put(numberKey(next.Number), next, false)
+		auditTable.put(x, numberKey(next.Number), next, false)
 		return
 	}
 	r.Summed = x.PutAudit(&boardpb.AuditRecord{Agent: a.Agent, ActingFor: a.ActingFor, Operation: a.Operation, Status: a.Status,
 		Reason: "further refusals within the second, whatever the operation", Rev: a.Rev, Count: 1})
-	x.rates.put(a.Agent, r, false)
+	rateTable.put(x, a.Agent, r, false)
 }
 
 func cloneAudit(a *boardpb.AuditRecord) *boardpb.AuditRecord {
@@ -68,7 +70,7 @@ func cloneAudit(a *boardpb.AuditRecord) *boardpb.AuditRecord {
 // Audit calls each for the records from a number on, in order. Oldest and next are the number
 // of the oldest one that is kept and of the one to come.
 func (b *Board) Audit(from uint64, each func(a *boardpb.AuditRecord) bool) (oldest, next uint64) {
-	b.audit.ascend(numberKey(from), b.at, func(_ string, a *boardpb.AuditRecord) bool { return each(a) })
+	auditTable.in(b.published).ascend(numberKey(from), b.at, func(_ string, a *boardpb.AuditRecord) bool { return each(a) })
 	return b.head.oldestAudit, b.head.nextAudit
 }
 

@@ -21,40 +21,18 @@ type board struct {
 	schema   *Schema
 	settSum  Sum
 
-	entries     Table[*Key]
-	leases      Table[*leaseRecord]
-	loops       Table[*boardpb.Loop]
-	kept        Table[*boardpb.Kept] // of idempotency keys
-	windows     Table[*window]       // of loops
-	conflicts   Table[*boardpb.ConflictCount]
-	rates       Table[*boardpb.NoteRate]
-	marks       Table[*boardpb.Invalidation]
-	same        map[string]*sameIndex // by append key, as far as it was asked for
-	seed        maphash.Seed
-	readers     Table[*boardpb.Readers]
-	pairs       Table[*boardpb.ReadPair]
-	usage       Table[*boardpb.Usage] // by the pattern of the namespace
-	phases      Table[*phaseRecord]
-	phaseData   Table[*dataRecord]          // by phase
-	audit       Table[*boardpb.AuditRecord] // by number
-	waits       Table[*boardpb.Wait]        // by number
-	wanted      waitOrder
-	executions  Table[*boardpb.Execution]     // by the rev that began them
-	pastPhases  Table[*boardpb.PastPhase]     // of earlier executions
-	disputes    Table[*boardpb.PhaseConflict] // conflicts of phases, by id
-	messages    Table[*boardpb.Posted]        // by number
-	watermarks  Table[*boardpb.Watermark]     // by participant and conversation
-	floors      Table[*boardpb.Floor]         // of a fork: never changed
-	parts       Table[*boardpb.RestorePart]   // of a restore that is under way; the cluster's board alone has them
-	files       Table[*boardpb.File]          // by number
-	fileChanges Table[*boardpb.FileChange]    // their history, by number
-	seen        Table[*boardpb.FileSeen]      // by loop
-	members     Table[*boardpb.Member]
-	changes     eventLog
-	notes       eventLog
-	sum         Sum // of all of these
-	counted     Sum // of the head, as it is in the state's sum
-	isStale     bool
+	tables      [maxTables]any // a *Table for each of the list
+	indexes     [maxTables]any // the Index that each published last
+	unpublished tableSet       // changed since then
+
+	same    map[string]*sameIndex // by append key, as far as it was asked for
+	seed    maphash.Seed
+	wanted  waitOrder
+	changes eventLog
+	notes   eventLog
+	sum     Sum // of all of these
+	counted Sum // of the head, as it is in the state's sum
+	isStale bool
 
 	counts    []*boardpb.NamespaceCounts // by namespace; Views hold them, see count
 	uncounted []bool                     // by namespace: nobody was shown its counts yet; nil: all were shown
@@ -122,45 +100,22 @@ type Counters struct {
 }
 
 func newBoard(s *State, name string) *board {
-	g := &s.garbage
-	return &board{
-		name:        name,
-		entries:     newTable[*Key](g),
-		leases:      newTable[*leaseRecord](g),
-		loops:       newTable[*boardpb.Loop](g),
-		kept:        newTable[*boardpb.Kept](g),
-		windows:     newTable[*window](g),
-		conflicts:   newTable[*boardpb.ConflictCount](g),
-		rates:       newTable[*boardpb.NoteRate](g),
-		marks:       newTable[*boardpb.Invalidation](g),
-		same:        map[string]*sameIndex{},
-		seed:        maphash.MakeSeed(),
-		readers:     newTable[*boardpb.Readers](g),
-		pairs:       newTable[*boardpb.ReadPair](g),
-		usage:       newTable[*boardpb.Usage](g),
-		phases:      newTable[*phaseRecord](g),
-		phaseData:   newTable[*dataRecord](g),
-		audit:       newTable[*boardpb.AuditRecord](g),
-		waits:       newTable[*boardpb.Wait](g),
-		wanted:      newWaitOrder(),
-		executions:  newTable[*boardpb.Execution](g),
-		pastPhases:  newTable[*boardpb.PastPhase](g),
-		disputes:    newTable[*boardpb.PhaseConflict](g),
-		messages:    newTable[*boardpb.Posted](g),
-		watermarks:  newTable[*boardpb.Watermark](g),
-		floors:      newTable[*boardpb.Floor](g),
-		parts:       newTable[*boardpb.RestorePart](g),
-		files:       newTable[*boardpb.File](g),
-		fileChanges: newTable[*boardpb.FileChange](g),
-		seen:        newTable[*boardpb.FileSeen](g),
-		members:     newTable[*boardpb.Member](g),
-		head:        head{nextQueuePos: 1, oldestAudit: 1, nextAudit: 1, files: newFileHead()},
-		idem:        newIdemOrder(),
-		nonces:      map[string]string{},
-		authors:     newAuthors(),
-		due:         newDeadlines(),
-		old:         newReplaced(),
+	b := &board{
+		name:    name,
+		same:    map[string]*sameIndex{},
+		seed:    maphash.MakeSeed(),
+		wanted:  newWaitOrder(),
+		head:    head{nextQueuePos: 1, oldestAudit: 1, nextAudit: 1, files: newFileHead()},
+		idem:    newIdemOrder(),
+		nonces:  map[string]string{},
+		authors: newAuthors(),
+		due:     newDeadlines(),
+		old:     newReplaced(),
 	}
+	for i, t := range tables {
+		b.tables[i] = t.create(s)
+	}
+	return b
 }
 
 func revKey(rev uint64, key string) string {
@@ -223,6 +178,7 @@ func (b *board) setSettings(settings *boardpb.BoardSettings, schema *Schema, ver
 // recount derives the counts and queues of a table that changed. Linear in the board: an
 // operator's act, or a restore.
 func (b *board) recount() {
+	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space = "", nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
 	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, btree.Set[string]{}
@@ -236,15 +192,15 @@ func (b *board) recount() {
 	b.old, b.tombs, b.citing = newReplaced(), btree.Set[string]{}, btree.Set[string]{}
 	b.shared, b.idle = nil, btree.Set[string]{}
 	b.paths = btree.Map[string, uint64]{}
-	b.files.index.Scan(func(_ string, r *Record[*boardpb.File]) bool {
+	fileTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.File]) bool {
 		if f := r.newest(); !f.Deleted {
 			b.paths.Set(f.Path, f.Number)
 		}
 		return true
 	})
 	b.authors = newAuthors()
-	items := make([]datedItem, 0, b.entries.len()) // most keys hold one
-	b.entries.index.Scan(func(key string, r *Record[*Key]) bool {
+	items := make([]datedItem, 0, entryTable.on(b).len()) // most keys hold one
+	entryTable.on(b).index.Scan(func(key string, r *Record[*Key]) bool {
 		k, space := r.newest(), b.space(key)
 		for _, e := range currentOf(space, k) {
 			items = append(items, datedItem{e.Rev, b.item(space, e)})
@@ -259,11 +215,11 @@ func (b *board) recount() {
 		return true
 	})
 	b.orderCurrent(items)
-	b.messages.index.Scan(func(_ string, r *Record[*boardpb.Posted]) bool {
+	messageTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.Posted]) bool {
 		b.cite(messageEntry(r.newest().Message), true)
 		return true
 	})
-	b.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
 		rec := r.newest()
 		l := rec.now
 		followStates(b, stateOf{ofLease, key}, nil, rec)
@@ -273,11 +229,11 @@ func (b *board) recount() {
 		b.followTomb(key, nil, nil)
 		return true
 	})
-	b.phases.index.Scan(func(id string, r *Record[*phaseRecord]) bool {
+	phaseTable.on(b).index.Scan(func(id string, r *Record[*phaseRecord]) bool {
 		followStates(b, stateOf{ofPhase, id}, nil, r.newest())
 		return true
 	})
-	b.marks.index.Scan(func(ref string, _ *Record[*boardpb.Invalidation]) bool { b.followMark(ref); return true })
+	markTable.on(b).index.Scan(func(ref string, _ *Record[*boardpb.Invalidation]) bool { b.followMark(ref); return true })
 }
 
 // count changes the counts of a key's namespace, through a copy if a View holds them.
@@ -393,13 +349,13 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 			}
 		}
 	}
-	x.b.entries.index.Scan(func(key string, r *Record[*Key]) bool {
+	entryTable.on(x.b).index.Scan(func(key string, r *Record[*Key]) bool {
 		if !r.newest().Newest().Deleted {
 			check(key)
 		}
 		return true
 	})
-	x.b.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
 		l := r.newest().now
 		if _, lock := PhaseOf(key); lock {
 			return true // a phase is in no namespace

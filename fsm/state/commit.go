@@ -21,31 +21,8 @@ func (x *Txn) Commit() (rev uint64) {
 	if len(x.events) > 0 {
 		x.head.rev++
 	}
-	for i := range x.entries.list {
-		x.commitKey(at, &x.entries.list[i])
-	}
-	for i := range x.leases.list {
-		x.commitLease(at, x.leases.list[i].key, x.leases.list[i].v)
-	}
-	x.commitLoops(at)
-	x.commitKept(at)
-	x.commitAnswers(at)
-	commitPlain(x, at, &x.conflicts, &b.conflicts, (*encoder).conflict)
-	commitPlain(x, at, &x.rates, &b.rates, (*encoder).noteRate)
-	x.commitMarks(at)
-	commitPlain(x, at, &x.readers, &b.readers, (*encoder).readers)
-	commitPlain(x, at, &x.pairs, &b.pairs, (*encoder).readPair)
-	commitPlain(x, at, &x.usage, &b.usage, (*encoder).usage)
-	x.commitPhases(at)
-	commitPlain(x, at, &x.disputes, &b.disputes, (*encoder).phaseConflict)
-	x.commitWaits(at)
-	commitPlain(x, at, &x.executions, &b.executions, (*encoder).execution)
-	commitPlain(x, at, &x.pastPhases, &b.pastPhases, (*encoder).pastPhase)
-	commitPlain(x, at, &x.audit, &b.audit, (*encoder).audit)
-	x.commitMessages(at)
-	commitPlain(x, at, &x.watermarks, &b.watermarks, (*encoder).watermark)
-	x.commitFiles(at)
-	x.commitParts(at)
+	x.changed.each(func(t anyTable) { t.describe().commit(x, at) })
+	b.unpublished |= x.changed
 	if x.compactEvents > 0 {
 		x.trimEvents(&b.changes, &x.head.trimmedChange)
 		x.trimEvents(&b.notes, &x.head.trimmedNote)
@@ -61,15 +38,7 @@ func (x *Txn) Commit() (rev uint64) {
 }
 
 func (x *Txn) empty() bool {
-	return len(x.events) == 0 && x.compactEvents == 0 && x.head == x.b.head &&
-		len(x.entries.list) == 0 && len(x.leases.list) == 0 && len(x.loops.list) == 0 &&
-		len(x.kept.list) == 0 && len(x.answers) == 0 && len(x.conflicts.list) == 0 && len(x.rates.list) == 0 && len(x.marks.list) == 0 &&
-		len(x.readers.list) == 0 && len(x.pairs.list) == 0 &&
-		len(x.usage.list) == 0 && len(x.phases.list) == 0 && len(x.phaseData.list) == 0 && len(x.disputes.list) == 0 &&
-		len(x.parts.list) == 0 && len(x.audit.list) == 0 && len(x.pastPhases.list) == 0 &&
-		len(x.executions.list) == 0 && len(x.waits.list) == 0 && len(x.messages.list) == 0 &&
-		len(x.files.list) == 0 && len(x.fileChanges.list) == 0 && len(x.seen.list) == 0 && len(x.members.list) == 0 &&
-		len(x.watermarks.list) == 0
+	return x.changed == 0 && len(x.events) == 0 && x.compactEvents == 0 && x.head == x.b.head
 }
 
 // PendingRev is the rev an answer names: the commit's, or the board's when it takes none.
@@ -86,7 +55,8 @@ func (x *Txn) account(minus, plus Sum) {
 	x.s.sum = x.s.sum.minus(minus).plus(plus)
 }
 
-func commitPlain[V any](x *Txn, at uint64, c *staged[V], t *Table[V], hash func(*encoder, string, V) Sum) {
+func commitPlain[V any](x *Txn, at uint64, of *plainTable[V], hash func(*encoder, string, V) Sum) {
+	c, t := of.staged(x), of.on(x.b)
 	for i := range c.list {
 		ch := &c.list[i]
 		if ch.drop {
@@ -98,19 +68,31 @@ func commitPlain[V any](x *Txn, at uint64, c *staged[V], t *Table[V], hash func(
 	}
 }
 
+func (x *Txn) commitKeys(at uint64) {
+	for _, ch := range entryTable.staged(x).list {
+		x.commitKey(at, &ch)
+	}
+}
+
+func (x *Txn) commitLeases(at uint64) {
+	for _, ch := range leaseTable.staged(x).list {
+		x.commitLease(at, ch.key, ch.v)
+	}
+}
+
 func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	b := x.b
-	old, _ := b.entries.get(ch.key)
+	old, _ := entryTable.on(b).get(ch.key)
 	var oldTotal, newTotal Sum
 	var wasLive, isLive bool
 	if old != nil {
 		oldTotal, wasLive = old.total, !old.Newest().Deleted
 	}
 	if ch.drop {
-		b.entries.drop(at, ch.key)
+		entryTable.on(b).drop(at, ch.key)
 	} else {
 		newTotal, isLive = ch.v.total, !ch.v.Newest().Deleted
-		b.entries.put(at, ch.key, ch.v, Sum{})
+		entryTable.on(b).put(at, ch.key, ch.v, Sum{})
 	}
 	if !isLive {
 		delete(b.same, ch.key)
@@ -140,7 +122,7 @@ func (b *board) setLike(key string) bool {
 
 func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	b := x.b
-	rec, _ := b.leases.get(key)
+	rec, _ := leaseTable.on(b).get(key)
 	old := rec.current()
 	if old != nil {
 		x.s.forgetLease(b, old)
@@ -148,10 +130,10 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	}
 	var next *leaseRecord
 	if l == nil {
-		b.leases.drop(at, key)
+		leaseTable.on(b).drop(at, key)
 	} else {
 		next = x.nextLease(rec, l)
-		b.leases.put(at, key, next, Sum{})
+		leaseTable.on(b).put(at, key, next, Sum{})
 		x.s.rememberLease(b, l)
 		b.indexItem(l)
 	}
@@ -168,7 +150,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 }
 
 func oldKeyOf(b *board, key string) *Key {
-	k, _ := b.entries.get(key)
+	k, _ := entryTable.on(b).get(key)
 	return k
 }
 
@@ -208,19 +190,19 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 }
 
 func (x *Txn) commitLoops(at uint64) {
-	for i := range x.loops.list {
-		ch := &x.loops.list[i]
-		old, known := x.b.loops.get(ch.key)
+	for i := range loopTable.staged(x).list {
+		ch := &loopTable.staged(x).list[i]
+		old, known := loopTable.on(x.b).get(ch.key)
 		x.s.followLoop(x.b, old, ch.v)
 		if ch.drop {
 			x.s.hashLoops()
-			x.account(x.b.loops.drop(at, ch.key), Sum{})
+			x.account(loopTable.on(x.b).drop(at, ch.key), Sum{})
 			continue
 		}
-		fresh := !known || x.b.loops.record(ch.key).head.Load().at < at
-		was := x.b.loops.put(at, ch.key, ch.v, Sum{})
+		fresh := !known || loopTable.on(x.b).record(ch.key).head.Load().at < at
+		was := loopTable.on(x.b).put(at, ch.key, ch.v, Sum{})
 		if x.account(was, Sum{}); fresh || was != (Sum{}) {
-			x.s.unhashed = append(x.s.unhashed, unhashed{x.b, x.b.loops.record(ch.key).head.Load()})
+			x.s.unhashed = append(x.s.unhashed, unhashed{x.b, loopTable.on(x.b).record(ch.key).head.Load()})
 		}
 		if !fresh && old != ch.v && len(x.s.spare) < sparesKept {
 			x.s.spare = append(x.s.spare, old) // no View shows it, and no Txn is open but this one
@@ -294,9 +276,9 @@ func liveNonce(l *boardpb.Loop) string {
 }
 
 func (x *Txn) commitKept(at uint64) {
-	for i := range x.kept.list {
-		ch := &x.kept.list[i]
-		if old, ok := x.b.kept.get(ch.key); ok {
+	for i := range keptTable.staged(x).list {
+		ch := &keptTable.staged(x).list[i]
+		if old, ok := keptTable.on(x.b).get(ch.key); ok {
 			x.b.idem.follow(old, -1)
 		}
 		if !ch.drop {
@@ -307,7 +289,7 @@ func (x *Txn) commitKept(at uint64) {
 	if planted.Bug("M6") { // as of windows
 		hash = func(*encoder, string, *boardpb.Kept) Sum { return Sum{} }
 	}
-	commitPlain(x, at, &x.kept, &x.b.kept, hash)
+	commitPlain(x, at, keptTable, hash)
 }
 
 // follow keeps the order and the counts of idempotency keys; a loop's window has neither.

@@ -8,20 +8,24 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var disputeTable = new(plainTable[*boardpb.PhaseConflict]) // constant: conflicts of phases, by id
+
+func keyOfDispute(v *boardpb.PhaseConflict) string { return conflictKey(v.Id) }
+
 // MaxPhaseConflicts bounds the conflicts of a board that a supervisor was asked about, decided
 // ones included: the oldest decided one makes room for a new one.
 const MaxPhaseConflicts = 256
 
 // PhaseConflict returns a conflict by its id, or nil.
 func (x *Txn) PhaseConflict(id string) *boardpb.PhaseConflict {
-	c, _ := lookup(&x.disputes, &x.b.disputes, conflictKey(id))
+	c, _ := lookup(x, disputeTable, conflictKey(id))
 	return c
 }
 
 // OpenConflicts calls each for the open conflicts of a phase, as they were before this Txn, the
 // oldest first.
 func (x *Txn) OpenConflicts(phase string, each func(c *boardpb.PhaseConflict)) {
-	x.b.disputes.index.Scan(func(_ string, r *Record[*boardpb.PhaseConflict]) bool {
+	disputeTable.on(x.b).index.Scan(func(_ string, r *Record[*boardpb.PhaseConflict]) bool {
 		if c := r.newest(); c.Phase == phase && c.Resolution == "" {
 			each(c)
 		}
@@ -33,20 +37,20 @@ func (x *Txn) OpenConflicts(phase string, each func(c *boardpb.PhaseConflict)) {
 // as many as there may be are open.
 func (x *Txn) PutPhaseConflict(c *boardpb.PhaseConflict) bool {
 	if x.PhaseConflict(c.Id) == nil {
-		if stagedLen(&x.disputes, &x.b.disputes) >= MaxPhaseConflicts && !x.dropDecided() {
+		if stagedLen(x, disputeTable) >= MaxPhaseConflicts && !x.dropDecided() {
 			return false
 		}
 		x.head.liveBytes += ConflictBytes(c)
 	}
-	x.disputes.put(conflictKey(c.Id), c, false)
+	disputeTable.put(x, conflictKey(c.Id), c, false)
 	return true
 }
 
 // dropDecided gives up the conflict that was decided first of all that are kept.
 func (x *Txn) dropDecided() bool {
 	var oldest *boardpb.PhaseConflict
-	x.b.disputes.index.Scan(func(key string, r *Record[*boardpb.PhaseConflict]) bool {
-		if c := r.newest(); c.Resolution != "" && x.disputes.lookup(key) == nil && (oldest == nil || c.ResolvedRev < oldest.ResolvedRev) {
+	disputeTable.on(x.b).index.Scan(func(key string, r *Record[*boardpb.PhaseConflict]) bool {
+		if c := r.newest(); c.Resolution != "" && disputeTable.staged(x).lookup(key) == nil && (oldest == nil || c.ResolvedRev < oldest.ResolvedRev) {
 			oldest = c
 		}
 		return true
@@ -56,7 +60,7 @@ func (x *Txn) dropDecided() bool {
 	}
 	x.head.liveBytes -= ConflictBytes(oldest)
 	x.head.forgottenConflicts = max(x.head.forgottenConflicts, oldest.ResolvedRev)
-	x.disputes.put(conflictKey(oldest.Id), nil, true)
+	disputeTable.put(x, conflictKey(oldest.Id), nil, true)
 	return true
 }
 
@@ -83,7 +87,7 @@ func (b *Board) PhaseConflicts(each func(c *boardpb.PhaseConflict) bool) {
 	if b.past != nil {
 		b.past.miss(b.head.forgottenConflicts)
 	}
-	b.disputes.ascend("", b.at, func(_ string, c *boardpb.PhaseConflict) bool {
+	disputeTable.in(b.published).ascend("", b.at, func(_ string, c *boardpb.PhaseConflict) bool {
 		if b.past != nil {
 			c = b.past.conflict(c)
 		}

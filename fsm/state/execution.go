@@ -6,6 +6,13 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var executionTable = new(plainTable[*boardpb.Execution]) // constant: by the rev that began them
+var pastPhaseTable = new(plainTable[*boardpb.PastPhase]) // constant: phases of earlier executions
+
+func keyOfPastPhase(v *boardpb.PastPhase) string {
+	return pastPhaseKey(v.Execution, v.GetPhase().GetId())
+}
+
 // Execution is the one that runs on the board: "" before the first one.
 func (x *Txn) Execution() string { return x.head.execution }
 
@@ -13,13 +20,13 @@ func (x *Txn) Execution() string { return x.head.execution }
 // (SPEC X-8).
 func (x *Txn) BeginExecution(id string, freshPhases bool) {
 	x.head.execution, x.head.executionRev = id, x.Rev()
-	x.executions.put(revKey(x.Rev(), ""), &boardpb.Execution{Id: id, Rev: x.Rev(), FreshPhases: freshPhases,
+	executionTable.put(x, revKey(x.Rev(), ""), &boardpb.Execution{Id: id, Rev: x.Rev(), FreshPhases: freshPhases,
 		Author: Principal(x.cmd.GetActor()), ActingFor: x.actingBy(), TMs: x.T(), WallMs: x.Wall()}, false)
-	if x.b.executions.len() < MaxExecutions {
+	if executionTable.on(x.b).len() < MaxExecutions {
 		return
 	}
 	oldest := ""
-	x.b.executions.index.Scan(func(key string, r *Record[*boardpb.Execution]) bool {
+	executionTable.on(x.b).index.Scan(func(key string, r *Record[*boardpb.Execution]) bool {
 		if oldest == "" {
 			oldest = key
 			return true
@@ -27,7 +34,7 @@ func (x *Txn) BeginExecution(id string, freshPhases bool) {
 		x.head.forgottenExecutions = r.newest().Rev
 		return false
 	})
-	x.executions.put(oldest, nil, true)
+	executionTable.put(x, oldest, nil, true)
 }
 
 func pastPhaseKey(execution, id string) string { return execution + "\x00" + id }
@@ -36,17 +43,17 @@ func pastPhaseKey(execution, id string) string { return execution + "\x00" + id 
 func (x *Txn) PutPastPhase(p *boardpb.Phase) {
 	past := &boardpb.PastPhase{Execution: x.head.execution, Phase: p, Data: x.PhaseData(p.Id, p.Version), EndedRev: x.Rev()}
 	key := pastPhaseKey(past.Execution, p.Id)
-	if old, there := lookup(&x.pastPhases, &x.b.pastPhases, key); there {
+	if old, there := lookup(x, pastPhaseTable, key); there {
 		x.head.liveBytes -= PastPhaseBytes(old)
 	}
 	x.head.liveBytes += PastPhaseBytes(past)
-	x.pastPhases.put(key, past, false)
+	pastPhaseTable.put(x, key, past, false)
 }
 
 // TrimPastPhases gives up the phases that ended first: of each board MaxPhases are kept.
 func (x *Txn) TrimPastPhases() {
-	surplus, staged := stagedLen(&x.pastPhases, &x.b.pastPhases)-MaxPhases, len(x.pastPhases.list)
-	x.dropPastPhases(func() bool { return len(x.pastPhases.list)-staged < surplus })
+	surplus, staged := stagedLen(x, pastPhaseTable)-MaxPhases, len(pastPhaseTable.staged(x).list)
+	x.dropPastPhases(func() bool { return len(pastPhaseTable.staged(x).list)-staged < surplus })
 }
 
 // PastPhaseBytes is what a phase of an earlier execution counts for against the board's cap.
@@ -75,7 +82,7 @@ func (b *Board) Execution() string {
 // Executions calls each for those that were begun on the board, the oldest first: the newest
 // MaxExecutions.
 func (b *Board) Executions(each func(v *boardpb.Execution) bool) {
-	b.executions.ascend("", b.at, func(_ string, v *boardpb.Execution) bool { return v.Rev <= b.Rev() && each(v) })
+	executionTable.in(b.published).ascend("", b.at, func(_ string, v *boardpb.Execution) bool { return v.Rev <= b.Rev() && each(v) })
 }
 
 // In is what one execution wrote on the board: the versions, the states of leases and the phases
@@ -115,7 +122,7 @@ func (b *Board) within(k *Key) *Key {
 
 // pastPhase is a phase of the ended execution that the board shows, or nil.
 func (b *Board) pastPhase(id string) *boardpb.PastPhase {
-	p, _ := b.pastPhases.get(pastPhaseKey(b.execution, id), b.at)
+	p, _ := pastPhaseTable.in(b.published).get(pastPhaseKey(b.execution, id), b.at)
 	if p == nil || p.EndedRev > b.Rev() {
 		b.checkPastPhases(func(other string) bool { return other == id })
 		return nil
@@ -126,7 +133,7 @@ func (b *Board) pastPhase(id string) *boardpb.PastPhase {
 // eachPastPhase calls each for the phases of the ended execution that the board shows.
 func (b *Board) eachPastPhase(from string, each func(id string, p *boardpb.Phase) bool) {
 	b.checkPastPhases(func(id string) bool { return id >= from })
-	b.pastPhases.ascend(pastPhaseKey(b.execution, from), b.at, func(key string, p *boardpb.PastPhase) bool {
+	pastPhaseTable.in(b.published).ascend(pastPhaseKey(b.execution, from), b.at, func(key string, p *boardpb.PastPhase) bool {
 		id, mine := strings.CutPrefix(key, b.execution+"\x00")
 		return mine && (p.EndedRev > b.Rev() || each(id, p.Phase))
 	})

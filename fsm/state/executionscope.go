@@ -58,7 +58,7 @@ func (b *Board) checkPastPhases(wanted func(id string) bool) {
 	if !end.GetFreshPhases() {
 		return
 	}
-	b.phases.ascend("", b.at, func(id string, rec *phaseRecord) bool {
+	phaseTable.in(b.published).ascend("", b.at, func(id string, rec *phaseRecord) bool {
 		if firstKept != nil && id >= firstKept.Phase.GetId() {
 			return false // the phases of one execution are dropped in the order of their ids
 		}
@@ -72,7 +72,7 @@ func (b *Board) checkPastPhases(wanted func(id string) bool) {
 
 func (b *Board) firstPastPhase() (first *boardpb.PastPhase) {
 	prefix := pastPhaseKey(b.execution, "")
-	b.pastPhases.ascend(prefix, b.at, func(key string, p *boardpb.PastPhase) bool {
+	pastPhaseTable.in(b.published).ascend(prefix, b.at, func(key string, p *boardpb.PastPhase) bool {
 		if strings.HasPrefix(key, prefix) && p.EndedRev <= b.Rev() {
 			first = p
 		}

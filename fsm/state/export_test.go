@@ -54,7 +54,7 @@ func (s *State) Derived() []string {
 		sort.Strings(rest)
 		out = append(out, rest...)
 		var sum Sum
-		b.entries.index.Scan(func(_ string, r *Record[*Key]) bool { sum = sum.plus(r.newest().total); return true })
+		entryTable.on(b).index.Scan(func(_ string, r *Record[*Key]) bool { sum = sum.plus(r.newest().total); return true })
 		put("sum of entries %x", sum)
 	}
 	return out

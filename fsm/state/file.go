@@ -10,6 +10,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var fileTable = new(plainTable[*boardpb.File])     // constant: by number
+var seenTable = new(plainTable[*boardpb.FileSeen]) // constant: by loop
+
 // fileHead is boardpb.FileHead by value.
 type fileHead struct {
 	next, count, bytes, oldestChange, nextChange, changeBytes, trimmed uint64
@@ -54,7 +57,7 @@ func FileLimitsOf(settings *boardpb.BoardSettings) FileLimits {
 // File returns a file by its number, also one that was deleted, or nil. Callers must not change
 // it.
 func (x *Txn) File(number uint64) *boardpb.File {
-	f, _ := lookup(&x.files, &x.b.files, revKey(number, ""))
+	f, _ := lookup(x, fileTable, revKey(number, ""))
 	return f
 }
 
@@ -130,7 +133,7 @@ func (x *Txn) PutFile(f *boardpb.File, op boardpb.FileOp) {
 	f.TMs, f.WallMs, f.Rev, f.Execution = x.T(), x.Wall(), x.Rev(), x.head.execution
 	h.bytes += uint64(len(f.Text)) - uint64(len(old.GetText()))
 	x.head.liveBytes += FileBytes(f) - FileBytes(old)
-	x.files.put(revKey(f.Number, ""), f, false)
+	fileTable.put(x, revKey(f.Number, ""), f, false)
 	x.movePath(old, f)
 	x.keepFileChange(old, f, op)
 }
@@ -152,12 +155,12 @@ func (x *Txn) movePath(old, f *boardpb.File) {
 // dropDeletedFile forgets one file that was deleted when too many are remembered: the one that was
 // deleted first, so that loops have time to hear of a deletion. Level 1 takes the lowest number.
 func (x *Txn) dropDeletedFile() {
-	if uint64(x.b.files.len()) < x.b.head.files.count+MaxDeletedFiles {
+	if uint64(fileTable.on(x.b).len()) < x.b.head.files.count+MaxDeletedFiles {
 		return
 	}
 	var first *boardpb.File
-	x.b.files.index.Scan(func(key string, r *Record[*boardpb.File]) bool {
-		if f := r.newest(); f.Deleted && (first == nil || f.Rev < first.Rev) && x.files.lookup(key) == nil {
+	fileTable.on(x.b).index.Scan(func(key string, r *Record[*boardpb.File]) bool {
+		if f := r.newest(); f.Deleted && (first == nil || f.Rev < first.Rev) && fileTable.staged(x).lookup(key) == nil {
 			first = f
 		}
 		return first == nil || x.AtLevel(Level2)
@@ -166,24 +169,21 @@ func (x *Txn) dropDeletedFile() {
 		return
 	}
 	x.head.liveBytes -= FileBytes(first)
-	x.files.put(numberKey(first.Number), nil, true)
+	fileTable.put(x, numberKey(first.Number), nil, true)
 	if ref := FileKey(first.Number); x.Readers(ref) != nil {
-		x.readers.put(ref, nil, true)
+		readerTable.put(x, ref, nil, true)
 	}
 }
 
 // commitFiles applies what was staged of files.
 func (x *Txn) commitFiles(at uint64) {
 	x.b.paths = *x.pathsNow()
-	commitPlain(x, at, &x.files, &x.b.files, (*encoder).file)
-	commitPlain(x, at, &x.fileChanges, &x.b.fileChanges, (*encoder).fileChange)
-	commitPlain(x, at, &x.seen, &x.b.seen, (*encoder).fileSeen)
-	commitPlain(x, at, &x.members, &x.b.members, (*encoder).member)
+	commitPlain(x, at, fileTable, (*encoder).file)
 }
 
 // FileSeen is what a loop has seen of the board's files, or nil.
 func (x *Txn) FileSeen(loop string) *boardpb.FileSeen {
-	s, _ := lookup(&x.seen, &x.b.seen, loop)
+	s, _ := lookup(x, seenTable, loop)
 	return s
 }
 
@@ -196,7 +196,7 @@ func (x *Txn) SeesFile(f *boardpb.File) {
 	}
 	old := x.FileSeen(loop)
 	next := &boardpb.FileSeen{Loop: loop, EndedRev: old.GetEndedRev()}
-	all := len(old.GetFiles()) <= x.b.files.len()+MaxDeletedFiles/4 // else those of forgotten files go
+	all := len(old.GetFiles()) <= fileTable.on(x.b).len()+MaxDeletedFiles/4 // else those of forgotten files go
 	for i, number := range old.GetFiles() {
 		if number != f.Number && (all || x.File(number) != nil) {
 			next.Files, next.Versions = append(next.Files, number), append(next.Versions, old.Versions[i])
@@ -204,7 +204,7 @@ func (x *Txn) SeesFile(f *boardpb.File) {
 	}
 	at, _ := slices.BinarySearch(next.Files, f.Number)
 	next.Files, next.Versions = slices.Insert(next.Files, at, f.Number), slices.Insert(next.Versions, at, reachedOf(f))
-	x.seen.put(loop, next, false)
+	seenTable.put(x, loop, next, false)
 }
 
 // reachedOf is the mark of a loop that knows all of a file.
@@ -232,17 +232,17 @@ func HasSeen(s *boardpb.FileSeen, f *boardpb.File) bool {
 // the order of their numbers.
 func (x *Txn) UnseenFiles(loop string, each func(f *boardpb.File) bool) {
 	l, s, going := x.Loop(loop), x.FileSeen(loop), true
-	x.b.files.index.Scan(func(key string, r *Record[*boardpb.File]) bool {
+	fileTable.on(x.b).index.Scan(func(key string, r *Record[*boardpb.File]) bool {
 		f := r.newest()
-		if at := x.files.lookup(key); at != nil {
+		if at := fileTable.staged(x).lookup(key); at != nil {
 			f = at.v
 		}
 		going = f == nil || !unseen(f, s, l) || each(f)
 		return going
 	})
-	for i := range x.files.list { // those that this Txn makes
-		ch := &x.files.list[i]
-		if _, old := x.b.files.get(ch.key); going && !old && !ch.drop && unseen(ch.v, s, l) {
+	for i := range fileTable.staged(x).list { // those that this Txn makes
+		ch := &fileTable.staged(x).list[i]
+		if _, old := fileTable.on(x.b).get(ch.key); going && !old && !ch.drop && unseen(ch.v, s, l) {
 			going = each(ch.v)
 		}
 	}
@@ -252,12 +252,12 @@ func (x *Txn) UnseenFiles(loop string, each func(f *boardpb.File) bool) {
 // the order of their numbers.
 func (b *Board) UnseenFiles(loop string, each func(f *boardpb.File) bool) {
 	l, s := b.Loop(loop), b.FileSeen(loop)
-	b.files.ascend("", b.at, func(_ string, f *boardpb.File) bool { return !unseen(f, s, l) || each(f) })
+	fileTable.in(b.published).ascend("", b.at, func(_ string, f *boardpb.File) bool { return !unseen(f, s, l) || each(f) })
 }
 
 // FileSeen is what a loop has seen of the board's files, or nil.
 func (b *Board) FileSeen(loop string) *boardpb.FileSeen {
-	s, _ := b.seen.get(loop, b.at)
+	s, _ := seenTable.in(b.published).get(loop, b.at)
 	return s
 }
 

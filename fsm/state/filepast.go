@@ -8,6 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var fileChangeTable = new(plainTable[*boardpb.FileChange]) // constant: by number
+
 // keepFileChange adds a step to the files' history, and lets the oldest go: the history has a
 // number of steps, a part of the board's bytes, and nothing that the board has no room for. Only the
 // last is told, as of keys.
@@ -21,7 +23,7 @@ func (x *Txn) keepFileChange(old, f *boardpb.File, op boardpb.FileOp) {
 	h.nextChange++
 	h.changeBytes += FileChangeBytes(c)
 	x.head.liveBytes += FileChangeBytes(c)
-	x.fileChanges.put(revKey(c.Number, ""), c, false)
+	fileChangeTable.put(x, revKey(c.Number, ""), c, false)
 	x.dropFileChanges(func(*boardpb.FileChange) bool {
 		return h.nextChange-h.oldestChange > MaxFileChanges || h.changeBytes > x.b.maxBytes()/FileHistoryPart
 	})
@@ -34,7 +36,7 @@ func (x *Txn) dropFileChanges(more func(c *boardpb.FileChange) bool) (highest ui
 	h := &x.head.files
 	for h.oldestChange < h.nextChange {
 		key := revKey(h.oldestChange, "")
-		c, _ := lookup(&x.fileChanges, &x.b.fileChanges, key)
+		c, _ := lookup(x, fileChangeTable, key)
 		if !more(c) {
 			break
 		}
@@ -42,7 +44,7 @@ func (x *Txn) dropFileChanges(more func(c *boardpb.FileChange) bool) (highest ui
 		h.trimmed, highest = c.Rev, c.Rev
 		h.changeBytes -= FileChangeBytes(c)
 		x.head.liveBytes -= FileChangeBytes(c)
-		x.fileChanges.put(key, nil, true)
+		fileChangeTable.put(x, key, nil, true)
 	}
 	return highest
 }
@@ -90,7 +92,7 @@ func undone(f *boardpb.File, c *boardpb.FileChange) (before *boardpb.File, ok bo
 func (b *Board) FileChanges(each func(c *boardpb.FileChange) bool) {
 	h := &b.head.files
 	for n := h.nextChange; n > h.oldestChange; n-- {
-		if c, ok := b.fileChanges.get(revKey(n-1, ""), b.at); !ok || !each(c) {
+		if c, ok := fileChangeTable.in(b.published).get(revKey(n-1, ""), b.at); !ok || !each(c) {
 			return
 		}
 	}
@@ -99,7 +101,7 @@ func (b *Board) FileChanges(each func(c *boardpb.FileChange) bool) {
 // Files are the files there are, by number, and those that were deleted as far as they are
 // remembered. A board that shows an earlier rev undoes what came since.
 func (b *Board) Files() (files []*boardpb.File) {
-	b.files.ascend("", b.at, func(_ string, f *boardpb.File) bool {
+	fileTable.in(b.published).ascend("", b.at, func(_ string, f *boardpb.File) bool {
 		files = append(files, f)
 		return true
 	})
@@ -136,7 +138,7 @@ func (b *Board) Files() (files []*boardpb.File) {
 // File returns a file by its number, or nil; FileAt the one that has a path.
 func (b *Board) File(number uint64) *boardpb.File {
 	if b.past == nil {
-		f, _ := b.files.get(revKey(number, ""), b.at)
+		f, _ := fileTable.in(b.published).get(revKey(number, ""), b.at)
 		return f
 	}
 	return find(b.Files(), func(f *boardpb.File) bool { return f.Number == number })
@@ -231,37 +233,33 @@ func (e *encoder) fileChange(board string, v *boardpb.FileChange) Sum {
 	return e.sum()
 }
 
-// forkFiles carries over what the files were at the fork's rev, and their history up to there.
-func (s *State) forkFiles(b *board, then *Board) {
-	carry := func(record *boardpb.SnapshotRecord, bytes uint64) {
-		sum, _ := s.loadPlain(b, record)
-		b.sum = b.sum.plus(sum)
-		b.head.liveBytes += bytes
-	}
-	h := &b.head.files
-	*h = fileHead{next: then.head.files.next, oldestChange: then.head.files.oldestChange, nextChange: then.head.files.oldestChange,
-		trimmed: then.head.files.trimmed}
-	for _, f := range then.Files() {
-		carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_File{File: f}}, FileBytes(f))
-		if !f.Deleted {
+func (f *forking) files() {
+	h, was := &f.b.head.files, &f.then.head.files
+	*h = fileHead{next: was.next, oldestChange: was.oldestChange, nextChange: was.oldestChange, trimmed: was.trimmed}
+	for _, file := range f.then.Files() {
+		f.carry("file", file, FileBytes(file))
+		if !file.Deleted {
 			h.count++
-			h.bytes += uint64(len(f.Text))
+			h.bytes += uint64(len(file.Text))
 		}
 	}
-	then.fileChanges.ascend("", then.at, func(_ string, c *boardpb.FileChange) bool {
-		if c.Rev > b.head.rev {
+}
+
+func (f *forking) fileChanges() {
+	h := &f.b.head.files
+	fileChangeTable.all(f.then.published, func(c *boardpb.FileChange) bool {
+		if c.Rev > f.then.Rev() {
 			return false
 		}
-		carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_FileChange{FileChange: c}}, FileChangeBytes(c))
 		h.nextChange, h.changeBytes = c.Number+1, h.changeBytes+FileChangeBytes(c)
-		return true
+		return f.carry("file_change", c, FileChangeBytes(c))
 	})
 }
 
 // files proves that the files of a board from outside are ones that this code could have made.
 func (s *soundness) files() {
 	h, was, paths := &s.b.head.files, fileHead{}, map[string]bool{}
-	s.b.files.index.Scan(func(key string, r *Record[*boardpb.File]) bool {
+	fileTable.on(s.b).index.Scan(func(key string, r *Record[*boardpb.File]) bool {
 		f := r.newest()
 		s.bytes += FileBytes(f)
 		if !f.Deleted {
@@ -273,21 +271,21 @@ func (s *soundness) files() {
 		return s.must(key == revKey(f.Number, "") && f.Number > 0 && f.Number < h.next && f.Version > 0 && f.Version < most && f.Rev <= s.b.head.rev && within(f.TMs) &&
 			CheckPath(f.Path) == "" && f.Path != FilesRoot && (!f.Deleted || f.Text == "") && !taken, "file %d is incomplete", f.Number)
 	})
-	s.b.fileChanges.index.Scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
+	fileChangeTable.on(s.b).index.Scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
 		c := r.newest()
 		was.changeBytes += FileChangeBytes(c)
 		return s.must(c.Number >= h.oldestChange && c.Number < h.nextChange && c.Rev <= s.b.head.rev && c.File < h.next, "the history of its files is not in order")
 	})
 	s.bytes += was.changeBytes
 	s.must(h.next > 0 && h.next < most && h.nextChange < most && h.oldestChange > 0 && h.nextChange >= h.oldestChange &&
-		h.nextChange-h.oldestChange == uint64(s.b.fileChanges.len()) && h.count == was.count && h.bytes == was.bytes && h.changeBytes == was.changeBytes,
+		h.nextChange-h.oldestChange == uint64(fileChangeTable.on(s.b).len()) && h.count == was.count && h.bytes == was.bytes && h.changeBytes == was.changeBytes,
 		"its files do not add up")
-	s.b.seen.index.Scan(func(loop string, r *Record[*boardpb.FileSeen]) bool {
+	seenTable.on(s.b).index.Scan(func(loop string, r *Record[*boardpb.FileSeen]) bool {
 		v := r.newest()
-		_, lives := s.b.loops.get(loop)
+		_, lives := loopTable.on(s.b).get(loop)
 		return s.must(lives && len(v.Files) == len(v.Versions) && slices.IsSorted(v.Files), "what a loop has seen of files is incomplete")
 	})
-	s.b.members.index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
+	memberTable.on(s.b).index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
 		m := r.newest()
 		return s.must(name != "" && within(m.WritesTMs...) && within(m.RefusedTMs, m.LastTMs, m.WaitMs, m.IdleMs, m.IdleTMs) && slices.IsSorted(m.WritesTMs), "member %q is incomplete", name)
 	})

@@ -1,8 +1,13 @@
 package state
 
 import (
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	boardpb "raftboard/fsm/pb"
 )
+
+var floorTable = new(plainTable[*boardpb.Floor]) // constant: by key; only a fork writes them
 
 // Fork makes a board of what another held right after the commit rev (SPEC F-34): its keys
 // with their versions up to there, its leases with their states up to there, its phases with
@@ -19,7 +24,7 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	then.Phases("", func(id string, p *boardpb.Phase) bool { then.PhaseData(id, p.Version); return true })
 	then.PhaseConflicts(func(*boardpb.PhaseConflict) bool { return true })
 	then.Files()
-	then.messages.ascend("", then.at, func(_ string, p *boardpb.Posted) bool { then.NeedText(p); return true })
+	messageTable.in(then.published).ascend("", then.at, func(_ string, p *boardpb.Posted) bool { then.NeedText(p); return true })
 	execution := then.Execution()
 	if lack = then.Lack(); lack > 0 {
 		return lack
@@ -30,50 +35,12 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 		forgottenRev: src.head.forgottenRev, restores: src.head.restores, trimmedChange: rev, trimmedNote: rev,
 		execution: execution, forgottenConflicts: src.head.forgottenConflicts, forgottenExecutions: src.head.forgottenExecutions}
 	b.setSettings(src.settings, src.schema, 1)
-	then.Keys("", func(_ string, k *Key) bool {
-		b.sum = b.sum.plus(b.loadKey(&s.enc, k.versions))
-		for _, e := range k.versions {
-			b.head.liveBytes += EntryBytes(e)
+	f := &forking{s: s, b: b, then: then}
+	for _, t := range tables {
+		if f.table = t.describe(); f.table.fork != nil {
+			f.table.fork(f)
 		}
-		if !k.Newest().Deleted {
-			b.head.keys++
-		}
-		return true
-	})
-	src.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
-		for _, l := range r.newest().all() {
-			if l.Rev > rev {
-				break
-			}
-			if _, more := b.leases.get(l.Key); more {
-				b.head.liveBytes += pastOverhead
-			} else {
-				b.head.liveBytes += leaseOverhead
-			}
-			b.sum = b.sum.plus(s.loadLease(b, l))
-		}
-		b.head.liveBytes += NeedsBytes(b.lease(key).GetNeeds())
-		return true
-	})
-	src.marks.index.Scan(func(ref string, r *Record[*boardpb.Invalidation]) bool {
-		if v := r.newest(); v.Rev <= rev {
-			sum := s.enc.invalidation(name, v)
-			b.marks.put(0, ref, v, sum)
-			b.sum = b.sum.plus(sum)
-			b.head.liveBytes += MarkBytes(v)
-		}
-		return true
-	})
-	s.forkPhases(b, then)
-	src.messages.index.Scan(func(_ string, r *Record[*boardpb.Posted]) bool {
-		p := r.newest()
-		if p.Message.Rev <= rev {
-			b.sum = b.sum.plus(s.loadMessage(b, p))
-			b.head.liveBytes += MessageBytes(p)
-		}
-		return p.Message.Rev <= rev
-	})
-	s.forkFiles(b, then)
+	}
 	s.inheritFloors(b, src)
 	b.recount()
 	s.boards[name] = b
@@ -82,46 +49,100 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	return 0
 }
 
-// forkPhases carries over what phases were and had been at the fork's rev. Their locks are
-// leases, and came with those.
-func (s *State) forkPhases(b *board, then *Board) {
-	rev, carry := b.head.rev, func(record *boardpb.SnapshotRecord, bytes uint64) {
-		sum, _ := s.loadPlain(b, record)
-		b.sum = b.sum.plus(sum)
-		b.head.liveBytes += bytes
-	}
-	then.Phases("", func(_ string, p *boardpb.Phase) bool {
-		carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Phase{Phase: p}}, phaseOverhead)
-		rec, _ := then.phases.get(p.Id, then.at)
+// forking fills the board b with what the source held then, one table after the other.
+type forking struct {
+	s     *State
+	b     *board
+	then  *Board
+	table *descriptor
+}
+
+// carry loads one record into the current table. It returns true, so that a walk goes on.
+func (f *forking) carry(field protoreflect.Name, v proto.Message, bytes uint64) bool {
+	f.b.sum = f.b.sum.plus(f.table.load(f.s, f.b, recordOf(recordArms.Fields().ByName(field), v)))
+	f.b.head.liveBytes += bytes
+	return true
+}
+
+func (f *forking) keys() {
+	b := f.b
+	f.then.Keys("", func(_ string, k *Key) bool {
+		b.sum = b.sum.plus(b.loadKey(&f.s.enc, k.versions))
+		for _, e := range k.versions {
+			b.head.liveBytes += EntryBytes(e)
+		}
+		if !k.Newest().Deleted {
+			b.head.keys++
+		}
+		return true
+	})
+}
+
+func (f *forking) leases() {
+	leaseTable.all(f.then.published, func(rec *leaseRecord) bool {
+		bytes := uint64(leaseOverhead)
+		for _, l := range rec.all() {
+			if l.Rev > f.then.Rev() {
+				break
+			}
+			f.carry("lease", l, bytes)
+			bytes = pastOverhead
+		}
+		f.b.head.liveBytes += NeedsBytes(f.b.lease(rec.now.Key).GetNeeds())
+		return true
+	})
+}
+
+func (f *forking) marks() {
+	markTable.all(f.then.published, func(v *boardpb.Invalidation) bool {
+		return v.Rev > f.then.Rev() || f.carry("invalidation", v, MarkBytes(v))
+	})
+}
+
+func (f *forking) messages() {
+	messageTable.all(f.then.published, func(v *boardpb.Posted) bool {
+		return v.Message.Rev <= f.then.Rev() && f.carry("posted", v, MessageBytes(v))
+	})
+}
+
+func (f *forking) pastPhases() {
+	pastPhaseTable.all(f.then.published, func(v *boardpb.PastPhase) bool {
+		return v.EndedRev > f.then.Rev() || f.carry("past_phase", v, PastPhaseBytes(v))
+	})
+}
+
+func (f *forking) phases() {
+	f.then.Phases("", func(_ string, p *boardpb.Phase) bool {
+		f.carry("phase", p, phaseOverhead)
+		rec, _ := phaseTable.in(f.then.published).get(p.Id, f.then.at)
 		for _, was := range rec.past.versions {
 			if was.States < p.States {
-				carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseState{PhaseState: was}}, pastOverhead)
+				f.carry("phase_state", was, pastOverhead)
 			}
 		}
 		return true
 	})
-	then.phaseData.ascend("", then.at, func(_ string, data *dataRecord) bool {
+}
+
+func (f *forking) phaseData() {
+	phaseDataTable.all(f.then.published, func(data *dataRecord) bool {
 		for _, d := range data.versions {
-			if d.Rev <= rev {
-				carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseData{PhaseData: d}}, PhaseBytes(d))
+			if d.Rev <= f.then.Rev() {
+				f.carry("phase_data", d, PhaseBytes(d))
 			}
 		}
 		return true
 	})
-	then.pastPhases.ascend("", then.at, func(_ string, p *boardpb.PastPhase) bool {
-		if p.EndedRev <= rev {
-			carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PastPhase{PastPhase: p}}, PastPhaseBytes(p))
-		}
-		return true
-	})
-	then.PhaseConflicts(func(c *boardpb.PhaseConflict) bool {
-		carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseConflict{PhaseConflict: c}}, ConflictBytes(c))
-		return true
-	})
-	then.Executions(func(v *boardpb.Execution) bool {
-		carry(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Execution{Execution: v}}, 0)
-		b.head.executionRev = v.Rev
-		return true
+}
+
+func (f *forking) disputes() {
+	f.then.PhaseConflicts(func(c *boardpb.PhaseConflict) bool { return f.carry("phase_conflict", c, ConflictBytes(c)) })
+}
+
+func (f *forking) executions() {
+	f.then.Executions(func(v *boardpb.Execution) bool {
+		f.b.head.executionRev = v.Rev
+		return f.carry("execution", v, 0)
 	})
 }
 
@@ -129,32 +150,32 @@ func (s *State) forkPhases(b *board, then *Board) {
 // shows, how far it got.
 func (s *State) inheritFloors(b, src *board) {
 	raise := func(key string, version, generation uint64) {
-		f, _ := b.floors.get(key)
+		f, _ := floorTable.on(b).get(key)
 		next := &boardpb.Floor{Key: key, Version: max(version, f.GetVersion()), Generation: max(generation, f.GetGeneration())}
 		if b.reached(key) < next.Version && next.Version > f.GetVersion() ||
 			b.lease(key).GetGeneration() < next.Generation && next.Generation > f.GetGeneration() {
 			sum := s.enc.floor(b.name, next)
-			b.sum = b.sum.plus(sum).minus(b.floors.put(0, key, next, sum))
+			b.sum = b.sum.plus(sum).minus(floorTable.on(b).put(0, key, next, sum))
 		}
 	}
-	src.floors.index.Scan(func(key string, r *Record[*boardpb.Floor]) bool {
+	floorTable.on(src).index.Scan(func(key string, r *Record[*boardpb.Floor]) bool {
 		raise(key, r.newest().Version, r.newest().Generation)
 		return true
 	})
-	src.entries.index.Scan(func(key string, r *Record[*Key]) bool {
+	entryTable.on(src).index.Scan(func(key string, r *Record[*Key]) bool {
 		raise(key, r.newest().Newest().Version, 0)
 		return true
 	})
-	src.phases.index.Scan(func(id string, r *Record[*phaseRecord]) bool {
+	phaseTable.on(src).index.Scan(func(id string, r *Record[*phaseRecord]) bool {
 		raise(PhaseKey(id), r.newest().now.Version, 0)
 		return true
 	})
 	raise(messagePrefix, src.lastMessage(), 0)
-	src.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(src).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
 		raise(key, 0, r.newest().now.Generation)
 		return true
 	})
-	src.fileChanges.index.Scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
+	fileChangeTable.on(src).index.Scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
 		if c := r.newest(); b.reached(FileKey(c.File)) > 0 {
 			raise(FileKey(c.File), c.Version, 0)
 		}
@@ -168,14 +189,14 @@ func (b *board) reached(key string) uint64 {
 		return b.lastMessage()
 	}
 	if id, is := PhaseOf(key); is {
-		rec, _ := b.phases.get(id)
+		rec, _ := phaseTable.on(b).get(id)
 		return rec.current().GetVersion()
 	}
 	if number, is := FileOf(key); is {
-		f, _ := b.files.get(revKey(number, ""))
+		f, _ := fileTable.on(b).get(revKey(number, ""))
 		return f.GetVersion()
 	}
-	if k, ok := b.entries.get(key); ok {
+	if k, ok := entryTable.on(b).get(key); ok {
 		return k.Newest().Version
 	}
 	return 0
@@ -183,9 +204,9 @@ func (b *board) reached(key string) uint64 {
 
 // floor is what a key or a phase got to in the board that this one was forked from, or nil.
 func (x *Txn) floor(key string) *boardpb.Floor {
-	if x.b.floors.len() == 0 {
+	if floorTable.on(x.b).len() == 0 {
 		return nil
 	}
-	f, _ := x.b.floors.get(key)
+	f, _ := floorTable.on(x.b).get(key)
 	return f
 }

@@ -9,7 +9,7 @@ import (
 // KeptIDs lists the ids of up to limit remembered answers that have a prefix, in order, starting at
 // from. It does not see what this Txn has added.
 func (x *Txn) KeptIDs(prefix, from string, limit int) (ids []string) {
-	x.b.kept.index.Ascend(from, func(id string, _ *Record[*boardpb.Kept]) bool {
+	keptTable.on(x.b).index.Ascend(from, func(id string, _ *Record[*boardpb.Kept]) bool {
 		if !strings.HasPrefix(id, prefix) {
 			return false
 		}

@@ -37,58 +37,11 @@ func (p *published) export(each func(*boardpb.SnapshotRecord) error) (err error)
 		return err == nil
 	}
 	put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Head{Head: p.headRecord()}})
-	p.entries.ascend("", p.at, func(_ string, k *Key) bool {
-		for _, e := range k.versions {
-			if err == nil {
-				put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Entry{Entry: e}})
-			}
+	for _, t := range tables {
+		if err != nil || !t.describe().export(p, put) {
+			return err
 		}
-		return err == nil
-	})
-	walk(p.leases, p.at, &err, func(rec *leaseRecord) bool {
-		for _, l := range rec.all() {
-			if !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Lease{Lease: l}}) {
-				return false
-			}
-		}
-		return true
-	})
-	walk(p.loops, p.at, &err, func(l *boardpb.Loop) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Loop{Loop: l}})
-	})
-	p.exportKept(&err, func(k *boardpb.Kept) bool {
-		return planted.Bug("M6") || put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Kept{Kept: k}})
-	})
-	walk(p.conflicts, p.at, &err, func(c *boardpb.ConflictCount) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Conflict{Conflict: c}})
-	})
-	walk(p.rates, p.at, &err, func(r *boardpb.NoteRate) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_NoteRate{NoteRate: r}})
-	})
-	walk(p.marks, p.at, &err, func(v *boardpb.Invalidation) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Invalidation{Invalidation: v}})
-	})
-	walk(p.floors, p.at, &err, func(f *boardpb.Floor) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Floor{Floor: f}})
-	})
-	walk(p.parts, p.at, &err, func(r *boardpb.RestorePart) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_RestorePart{RestorePart: r}})
-	})
-	walk(p.readers, p.at, &err, func(v *boardpb.Readers) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Readers{Readers: v}})
-	})
-	walk(p.pairs, p.at, &err, func(v *boardpb.ReadPair) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_ReadPair{ReadPair: v}})
-	})
-	walk(p.usage, p.at, &err, func(u *boardpb.Usage) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Usage{Usage: u}})
-	})
-	walk(p.waits, p.at, &err, func(w *boardpb.Wait) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Wait{Wait: w}})
-	})
-	p.exportPhases(put, &err)
-	p.exportTranscript(put, &err)
-	p.exportFiles(put, &err)
+	}
 	for _, log := range []*eventLog{&p.changes, &p.notes} {
 		for o := log.first; o < log.next && err == nil; o++ {
 			put(&boardpb.SnapshotRecord{Note: log == &p.notes, Record: &boardpb.SnapshotRecord_Event{Event: log.at(o)}})
@@ -97,65 +50,38 @@ func (p *published) export(each func(*boardpb.SnapshotRecord) error) (err error)
 	return err
 }
 
-// exportTranscript is the part of export about what was said, and who was shown it.
-func (p *published) exportTranscript(put func(*boardpb.SnapshotRecord) bool, err *error) {
-	walk(p.messages, p.at, err, func(m *boardpb.Posted) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Posted{Posted: m}})
-	})
-	walk(p.watermarks, p.at, err, func(w *boardpb.Watermark) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Watermark{Watermark: w}})
+func exportKeys(p *published, put putRecord) bool {
+	return entryTable.all(p, func(rec *Key) bool {
+		return !slices.ContainsFunc(rec.versions, func(v *boardpb.Entry) bool {
+			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Entry{Entry: v}})
+		})
 	})
 }
 
-// exportPhases is the part of export about phases.
-func (p *published) exportPhases(put func(*boardpb.SnapshotRecord) bool, err *error) {
-	walk(p.phases, p.at, err, func(rec *phaseRecord) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Phase{Phase: rec.now}})
+func exportLeases(p *published, put putRecord) bool {
+	return leaseTable.all(p, func(rec *leaseRecord) bool {
+		return !slices.ContainsFunc(rec.all(), func(v *boardpb.Lease) bool {
+			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Lease{Lease: v}})
+		})
 	})
-	walk(p.phases, p.at, err, func(rec *phaseRecord) bool {
+}
+
+func exportPhases(p *published, put putRecord) bool {
+	return phaseTable.all(p, func(rec *phaseRecord) bool {
+		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Phase{Phase: rec.now}})
+	}) && phaseTable.all(p, func(rec *phaseRecord) bool {
 		return !slices.ContainsFunc(rec.past.versions, func(v *boardpb.Phase) bool {
 			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseState{PhaseState: v}})
 		})
 	})
-	walk(p.phaseData, p.at, err, func(data *dataRecord) bool {
-		return !slices.ContainsFunc(data.versions, func(d *boardpb.PhaseData) bool {
-			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseData{PhaseData: d}})
+}
+
+func exportPhaseData(p *published, put putRecord) bool {
+	return phaseDataTable.all(p, func(rec *dataRecord) bool {
+		return !slices.ContainsFunc(rec.versions, func(v *boardpb.PhaseData) bool {
+			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseData{PhaseData: v}})
 		})
 	})
-	walk(p.disputes, p.at, err, func(c *boardpb.PhaseConflict) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseConflict{PhaseConflict: c}})
-	})
-	walk(p.executions, p.at, err, func(v *boardpb.Execution) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Execution{Execution: v}})
-	})
-	walk(p.pastPhases, p.at, err, func(v *boardpb.PastPhase) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PastPhase{PastPhase: v}})
-	})
-	walk(p.audit, p.at, err, func(a *boardpb.AuditRecord) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Audit{Audit: a}})
-	})
-}
-
-// exportFiles is the part of export about shared files.
-func (p *published) exportFiles(put func(*boardpb.SnapshotRecord) bool, err *error) {
-	walk(p.files, p.at, err, func(v *boardpb.File) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_File{File: v}})
-	})
-	walk(p.fileChanges, p.at, err, func(v *boardpb.FileChange) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_FileChange{FileChange: v}})
-	})
-	walk(p.seen, p.at, err, func(v *boardpb.FileSeen) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_FileSeen{FileSeen: v}})
-	})
-	walk(p.members, p.at, err, func(v *boardpb.Member) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Member{Member: v}})
-	})
-}
-
-func walk[V any](x Index[V], at uint64, err *error, each func(V) bool) {
-	if *err == nil {
-		x.ascend("", at, func(_ string, v V) bool { return each(v) })
-	}
 }
 
 // Head is the numbers of a board as a record.
@@ -223,23 +149,6 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 	case *boardpb.SnapshotRecord_Entry:
 		l.entries = append(l.entries, entry)
 		return nil
-	case *boardpb.SnapshotRecord_Lease:
-		sum = s.loadLease(b, v.Lease)
-	case *boardpb.SnapshotRecord_Loop:
-		sum = e.loop(b.name, v.Loop)
-		b.loops.put(0, v.Loop.Id, v.Loop, sum)
-		s.followLoop(b, nil, v.Loop)
-	case *boardpb.SnapshotRecord_Kept:
-		sum = b.loadKept(e, v.Kept)
-	case *boardpb.SnapshotRecord_Posted:
-		sum = s.loadMessage(b, v.Posted)
-	case *boardpb.SnapshotRecord_RestorePart:
-		sum = e.restorePart(b.name, v.RestorePart)
-		s.followParts(b, func() { b.parts.put(0, numberKey(v.RestorePart.Part), v.RestorePart, sum) })
-	case *boardpb.SnapshotRecord_Wait:
-		sum = e.wait(b.name, v.Wait)
-		b.waits.put(0, numberKey(v.Wait.Number), v.Wait, sum)
-		s.followWait(b, v.Wait, true)
 	case *boardpb.SnapshotRecord_Event:
 		log := &b.changes
 		if r.Note {
@@ -247,80 +156,56 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 		}
 		sum = log.append(e, b.name, v.Event)
 	default:
-		var known bool
-		if sum, known = s.loadPlain(b, r); !known {
+		t := tableByArm[r.ProtoReflect().WhichOneof(recordArms)]
+		if t == nil {
 			return fmt.Errorf("a record of a kind this binary does not know (%T): upgrade this node", r.Record)
 		}
+		sum = t.load(s, b, r)
 	}
 	b.sum, s.sum = b.sum.plus(sum), s.sum.plus(sum)
 	return nil
 }
 
-// loadPlain takes a record from which nothing is derived.
-func (s *State) loadPlain(b *board, r *boardpb.SnapshotRecord) (sum Sum, known bool) {
-	e := &s.enc
-	switch v := r.Record.(type) {
-	case *boardpb.SnapshotRecord_Conflict:
-		sum = e.conflict(b.name, v.Conflict)
-		b.conflicts.put(0, v.Conflict.Key, v.Conflict, sum)
-	case *boardpb.SnapshotRecord_NoteRate:
-		sum = e.noteRate(b.name, v.NoteRate)
-		b.rates.put(0, v.NoteRate.Principal, v.NoteRate, sum)
-	case *boardpb.SnapshotRecord_Invalidation:
-		sum = e.invalidation(b.name, v.Invalidation)
-		b.marks.put(0, v.Invalidation.Ref, v.Invalidation, sum)
-	case *boardpb.SnapshotRecord_Readers:
-		sum = e.readers(b.name, v.Readers)
-		b.readers.put(0, v.Readers.Ref, v.Readers, sum)
-	case *boardpb.SnapshotRecord_ReadPair:
-		sum = e.readPair(b.name, v.ReadPair)
-		b.pairs.put(0, pairID(v.ReadPair.Reader, v.ReadPair.Author), v.ReadPair, sum)
-	case *boardpb.SnapshotRecord_Usage:
-		sum = e.usage(b.name, v.Usage)
-		b.usage.put(0, v.Usage.Pattern, v.Usage, sum)
-	case *boardpb.SnapshotRecord_Watermark:
-		sum = e.watermark(b.name, v.Watermark)
-		b.watermarks.put(0, watermarkKey(v.Watermark.Principal, v.Watermark.Desk, v.Watermark.Thread), v.Watermark, sum)
-	case *boardpb.SnapshotRecord_Phase:
-		sum = e.phase(b.name, v.Phase)
-		b.phases.put(0, v.Phase.Id, &phaseRecord{now: v.Phase, nowSum: sum}, Sum{})
-	case *boardpb.SnapshotRecord_PhaseState:
-		sum = e.phaseState(b.name, e.phase(b.name, v.PhaseState))
-		loaded(&b.phases, v.PhaseState.Id).past.push(v.PhaseState, sum)
-	case *boardpb.SnapshotRecord_Execution:
-		sum = e.execution(b.name, v.Execution)
-		b.executions.put(0, revKey(v.Execution.Rev, ""), v.Execution, sum)
-	case *boardpb.SnapshotRecord_PhaseData:
-		sum = e.phaseData(b.name, v.PhaseData)
-		loaded(&b.phaseData, v.PhaseData.Phase).push(v.PhaseData, sum)
-	case *boardpb.SnapshotRecord_PhaseConflict:
-		sum = e.phaseConflict(b.name, v.PhaseConflict)
-		b.disputes.put(0, conflictKey(v.PhaseConflict.Id), v.PhaseConflict, sum)
-	case *boardpb.SnapshotRecord_Floor:
-		sum = e.floor(b.name, v.Floor)
-		b.floors.put(0, v.Floor.Key, v.Floor, sum)
-	case *boardpb.SnapshotRecord_PastPhase:
-		sum = e.pastPhase(b.name, v.PastPhase)
-		b.pastPhases.put(0, pastPhaseKey(v.PastPhase.Execution, v.PastPhase.GetPhase().GetId()), v.PastPhase, sum)
-	case *boardpb.SnapshotRecord_Audit:
-		sum = e.audit(b.name, v.Audit)
-		b.audit.put(0, numberKey(v.Audit.Number), v.Audit, sum)
-	case *boardpb.SnapshotRecord_File:
-		sum = e.file(b.name, v.File)
-		b.files.put(0, revKey(v.File.Number, ""), v.File, sum)
-	case *boardpb.SnapshotRecord_FileChange:
-		sum = e.fileChange(b.name, v.FileChange)
-		b.fileChanges.put(0, revKey(v.FileChange.Number, ""), v.FileChange, sum)
-	case *boardpb.SnapshotRecord_FileSeen:
-		sum = e.fileSeen(b.name, v.FileSeen)
-		b.seen.put(0, v.FileSeen.Loop, v.FileSeen, sum)
-	case *boardpb.SnapshotRecord_Member:
-		sum = e.member(b.name, v.Member)
-		b.members.put(0, v.Member.Name, v.Member, sum)
-	default:
-		return sum, false
+func loadLoop(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	l := r.GetLoop()
+	sum := s.enc.loop(b.name, l)
+	loopTable.on(b).put(0, l.Id, l, sum)
+	s.followLoop(b, nil, l)
+	return sum
+}
+
+func loadPart(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	p := r.GetRestorePart()
+	sum := s.enc.restorePart(b.name, p)
+	s.followParts(b, func() { partTable.on(b).put(0, numberKey(p.Part), p, sum) })
+	return sum
+}
+
+func loadWait(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	w := r.GetWait()
+	sum := s.enc.wait(b.name, w)
+	waitTable.on(b).put(0, numberKey(w.Number), w, sum)
+	s.followWait(b, w, true)
+	return sum
+}
+
+func loadPhase(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	if was := r.GetPhaseState(); was != nil {
+		sum := s.enc.phaseState(b.name, s.enc.phase(b.name, was))
+		loaded(phaseTable.on(b), was.Id).past.push(was, sum)
+		return sum
 	}
-	return sum, true
+	p := r.GetPhase()
+	sum := s.enc.phase(b.name, p)
+	phaseTable.on(b).put(0, p.Id, &phaseRecord{now: p, nowSum: sum}, Sum{})
+	return sum
+}
+
+func loadPhaseData(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	d := r.GetPhaseData()
+	sum := s.enc.phaseData(b.name, d)
+	loaded(phaseDataTable.on(b), d.Phase).push(d, sum)
+	return sum
 }
 
 func (l *Loader) loadDigest(d *boardpb.DigestAt) error {
@@ -380,7 +265,7 @@ func (l *Loader) settle() {
 // loadKey adds versions of one key, oldest first.
 func (b *board) loadKey(e *encoder, versions []*boardpb.Entry) (sum Sum) {
 	key := versions[0].Key
-	old, _ := b.entries.get(key) // of a forged file: there they may be anywhere
+	old, _ := entryTable.on(b).get(key) // of a forged file: there they may be anywhere
 	k := newKey(old)
 	if len(versions) > 1 {
 		k.versions, k.sums = slices.Grow(k.versions, len(versions)), slices.Grow(k.sums, len(versions))
@@ -390,7 +275,7 @@ func (b *board) loadKey(e *encoder, versions []*boardpb.Entry) (sum Sum) {
 		k.add(v, one)
 		sum = sum.plus(one)
 	}
-	b.entries.put(0, key, k, Sum{})
+	entryTable.on(b).put(0, key, k, Sum{})
 	return sum
 }
 
@@ -405,9 +290,10 @@ func loaded[V any](t *Table[*V], key string) *V {
 }
 
 // loadLease adds one state of a lease; those of a key come together, oldest first.
-func (s *State) loadLease(b *board, l *boardpb.Lease) Sum {
+func loadLease(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	l := r.GetLease()
 	sum := s.enc.lease(b.name, l)
-	rec := loaded(&b.leases, l.Key)
+	rec := loaded(leaseTable.on(b), l.Key)
 	if rec.now != nil {
 		s.forgetLease(b, rec.now)
 		rec.past.push(rec.now, rec.nowSum)

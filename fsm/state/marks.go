@@ -7,10 +7,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var markTable = new(plainTable[*boardpb.Invalidation]) // constant: by ref
+
 // Before is a key as it was before this commit, or nil: citations point to earlier commits
 // only, and so never in a circle (SPEC F-29).
 func (x *Txn) Before(key string) *Key {
-	k, _ := x.b.entries.get(key)
+	k, _ := entryTable.on(x.b).get(key)
 	return k
 }
 
@@ -19,7 +21,7 @@ func (x *Txn) LeaseBefore(key string) *boardpb.Lease { return x.b.lease(key) }
 
 // Invalidation is what is kept of a record that was invalidated, or nil.
 func (x *Txn) Invalidation(ref string) *boardpb.Invalidation {
-	v, _ := lookup(&x.marks, &x.b.marks, ref)
+	v, _ := lookup(x, markTable, ref)
 	return v
 }
 
@@ -29,7 +31,7 @@ func (x *Txn) PutInvalidation(v *boardpb.Invalidation) {
 	v.Author, v.ActingFor, v.Loop = Principal(x.cmd.GetActor()), x.actingBy(), x.cmd.GetLoop()
 	v.Execution = x.head.execution
 	x.head.liveBytes += MarkBytes(v)
-	x.marks.put(v.Ref, v, false)
+	markTable.put(x, v.Ref, v, false)
 }
 
 // MarkBytes is what an invalidation counts for against the board's cap.
@@ -41,22 +43,22 @@ func MarkBytes(v *boardpb.Invalidation) uint64 {
 func (x *Txn) Cite(refs []string) { x.cited = append(x.cited, refs...) }
 
 func (x *Txn) commitMarks(at uint64) {
-	commitPlain(x, at, &x.marks, &x.b.marks, (*encoder).invalidation)
-	for i := range x.marks.list {
-		x.b.followMark(x.marks.list[i].key)
+	commitPlain(x, at, markTable, (*encoder).invalidation)
+	for i := range markTable.staged(x).list {
+		x.b.followMark(markTable.staged(x).list[i].key)
 	}
 }
 
 // followMark keeps the order of marks that can be given up: the record is no longer kept, and
 // nothing that is kept cites it.
 func (b *board) followMark(ref string) {
-	if _, marked := b.marks.get(ref); !marked {
+	if _, marked := markTable.on(b).get(ref); !marked {
 		b.idle.Delete(ref)
 		return
 	}
 	needed := false
 	if at, why := ParseRef(ref); why == "" {
-		k, _ := b.entries.get(at.Key)
+		k, _ := entryTable.on(b).get(at.Key)
 		needed = at.Kind == RefMessage || k != nil && k.Version(at.Number) != nil // messages stay
 	}
 	from := ref + "\x00"
@@ -89,7 +91,7 @@ func (x *Txn) dropMarks(limit int, more func() bool) {
 		}
 		if v != nil {
 			x.head.liveBytes -= MarkBytes(v)
-			x.marks.put(v.Ref, nil, true)
+			markTable.put(x, v.Ref, nil, true)
 		}
 		return true
 	})
@@ -109,7 +111,7 @@ func (b *board) followCites(old, k *Key) {
 				break
 			}
 			b.cite(e, false)
-			if b.marks.len() > 0 {
+			if markTable.on(b).len() > 0 {
 				b.followMark(EntryRef(e))
 			}
 		}
@@ -139,7 +141,7 @@ func (b *board) cite(e *boardpb.Entry, on bool) {
 
 // Invalidation is what was kept of a record that was invalidated, or nil.
 func (b *Board) Invalidation(ref string) *boardpb.Invalidation {
-	v, _ := b.marks.get(ref, b.at)
+	v, _ := markTable.in(b.published).get(ref, b.at)
 	if v != nil && v.Rev > b.Rev() {
 		return nil
 	}
@@ -156,7 +158,7 @@ func (b *Board) CitedBy(ref string, each func(citing string) bool) {
 }
 
 // Invalidations is how many records of the board are marked.
-func (b *Board) Invalidations() int { return b.marks.len() }
+func (b *Board) Invalidations() int { return markTable.in(b.published).len() }
 
 // CitesOf is what a record cites, as far as it is retained.
 func (b *Board) CitesOf(ref string) []string { return b.EntryByRef(ref).GetCites() }
@@ -165,7 +167,7 @@ func (b *Board) CitesOf(ref string) []string { return b.EntryByRef(ref).GetCites
 // and a file are ones without a value.
 func (b *Board) EntryByRef(text string) *boardpb.Entry {
 	if n, is := MessageOf(text); is {
-		if p, _ := b.messages.get(revKey(n, ""), b.at); p != nil {
+		if p, _ := messageTable.in(b.published).get(revKey(n, ""), b.at); p != nil {
 			return messageEntry(p.Message)
 		}
 		return nil
@@ -177,7 +179,7 @@ func (b *Board) EntryByRef(text string) *boardpb.Entry {
 	if why != "" || ref.Kind != RefKey {
 		return nil
 	}
-	if k, _ := b.entries.get(ref.Key, b.at); k != nil {
+	if k, _ := entryTable.in(b.published).get(ref.Key, b.at); k != nil {
 		return k.Version(ref.Number)
 	}
 	return nil

@@ -6,9 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var memberTable = new(plainTable[*boardpb.Member]) // constant: by name
+
 // Member is what is kept of a principal that works with the board's files, or nil.
 func (x *Txn) Member(name string) *boardpb.Member {
-	m, _ := lookup(&x.members, &x.b.members, name)
+	m, _ := lookup(x, memberTable, name)
 	return m
 }
 
@@ -27,9 +29,9 @@ func (x *Txn) MemberFor(name string) *boardpb.Member {
 
 func (x *Txn) makeRoomForMember() bool {
 	if !x.AtLevel(Level2) {
-		return x.b.members.len() < MaxMembers || x.dropGuest()
+		return memberTable.on(x.b).len() < MaxMembers || x.dropGuest()
 	}
-	return stagedLen(&x.members, &x.b.members) < MaxMembers || x.dropGuest() || x.dropEndedMember()
+	return stagedLen(x, memberTable) < MaxMembers || x.dropGuest() || x.dropEndedMember()
 }
 
 // dropEndedMember forgets the member that ended first. It spares the roster, because a member of the
@@ -46,20 +48,20 @@ func (x *Txn) dropEndedMember() bool {
 		}
 	})
 	if first != nil {
-		x.members.put(first.Name, nil, true)
+		memberTable.put(x, first.Name, nil, true)
 	}
 	return first != nil
 }
 
 func (x *Txn) dropGuest() (dropped bool) {
 	window := FileLimitsOf(x.Settings()).WindowMs
-	x.b.members.index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
-		if x.AtLevel(Level2) && x.members.lookup(name) != nil {
+	memberTable.on(x.b).index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
+		if x.AtLevel(Level2) && memberTable.staged(x).lookup(name) != nil {
 			return true // this Txn has dropped it or heard from it
 		}
 		m := r.newest()
 		if dropped = m.State == boardpb.MemberState_MEMBER_STATE_UNSPECIFIED && x.T()-m.LastTMs >= window; dropped {
-			x.members.put(name, nil, true)
+			memberTable.put(x, name, nil, true)
 		}
 		return !dropped
 	})
@@ -69,18 +71,18 @@ func (x *Txn) dropGuest() (dropped bool) {
 // PutMember keeps a record, and when something of it changed last.
 func (x *Txn) PutMember(m *boardpb.Member) {
 	m.LastTMs = x.T()
-	x.members.put(m.Name, m, false)
+	memberTable.put(x, m.Name, m, false)
 }
 
 // Members are the records of those who work with the board's files, by name.
 func (b *Board) Members(each func(m *boardpb.Member) bool) {
-	b.members.ascend("", b.at, func(_ string, m *boardpb.Member) bool { return each(m) })
+	memberTable.in(b.published).ascend("", b.at, func(_ string, m *boardpb.Member) bool { return each(m) })
 }
 
 // Members are the records of those who work with the board's files, by name, as this Txn leaves
 // them; new ones do not show.
 func (x *Txn) Members(each func(m *boardpb.Member)) {
-	x.b.members.index.Scan(func(name string, _ *Record[*boardpb.Member]) bool {
+	memberTable.on(x.b).index.Scan(func(name string, _ *Record[*boardpb.Member]) bool {
 		if m := x.Member(name); m != nil {
 			each(m)
 		}
@@ -92,8 +94,8 @@ func (x *Txn) Members(each func(m *boardpb.Member)) {
 // looks at no more loops than wait or are changed.
 func (x *Txn) AtWork(waits map[string]bool) func(principal string) bool {
 	begins := map[string]bool{}
-	for i := range x.loops.list {
-		if ch := &x.loops.list[i]; ch.v.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE && !waits[ch.key] {
+	for i := range loopTable.staged(x).list {
+		if ch := &loopTable.staged(x).list[i]; ch.v.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE && !waits[ch.key] {
 			begins[ch.v.Principal] = true
 		}
 	}
@@ -111,12 +113,12 @@ func (x *Txn) AtWork(waits map[string]bool) func(principal string) bool {
 // TellEnded marks that a loop was told which members ended up to a rev.
 func (x *Txn) TellEnded(loop string, upTo uint64) {
 	old := x.FileSeen(loop)
-	x.seen.put(loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: upTo}, false)
+	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: upTo}, false)
 }
 
 // SkipEndedMembers keeps a new loop from being told of the members that ended before it was opened.
 func (x *Txn) SkipEndedMembers(loop string) {
-	if x.AtLevel(Level2) && x.b.members.len() > 0 {
+	if x.AtLevel(Level2) && memberTable.on(x.b).len() > 0 {
 		x.TellEnded(loop, x.Head())
 	}
 }

@@ -12,6 +12,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var messageTable = new(plainTable[*boardpb.Posted]) // constant: by number
+
 // messagePrefix makes the name of a message where keys stand. No key holds a colon.
 const messagePrefix = "msg:"
 
@@ -48,12 +50,12 @@ func placeIn(order string, n uint64) string { return order + revKey(n, "") }
 
 // NextSequence is the number that the next message gets.
 func (x *Txn) NextSequence() uint64 {
-	return max(x.b.lastMessage(), x.floor(messagePrefix).GetVersion()) + uint64(len(x.messages.list)) + 1
+	return max(x.b.lastMessage(), x.floor(messagePrefix).GetVersion()) + uint64(len(messageTable.staged(x).list)) + 1
 }
 
 // lastMessage is the highest number of a message; 0: there is none.
 func (b *board) lastMessage() uint64 {
-	_, r, _ := b.messages.index.Max()
+	_, r, _ := messageTable.on(b).index.Max()
 	if r == nil {
 		return 0
 	}
@@ -62,12 +64,12 @@ func (b *board) lastMessage() uint64 {
 
 // Message returns a message by its number, or nil.
 func (x *Txn) Message(sequence uint64) *boardpb.Posted {
-	p, _ := lookup(&x.messages, &x.b.messages, revKey(sequence, ""))
+	p, _ := lookup(x, messageTable, revKey(sequence, ""))
 	return p
 }
 
 func (b *board) message(sequence uint64) *boardpb.Posted {
-	p, _ := b.messages.get(revKey(sequence, ""))
+	p, _ := messageTable.on(b).get(revKey(sequence, ""))
 	return p
 }
 
@@ -82,7 +84,7 @@ func (x *Txn) MessageEntry(ref string) *boardpb.Entry {
 
 // HasDesk tells whether anything was said on a desk.
 func (x *Txn) HasDesk(desk string) bool {
-	return anyWithPrefix(&x.b.said, deskOrder(desk)) || slices.ContainsFunc(x.messages.list, func(ch stagedChange[*boardpb.Posted]) bool { return ch.v.Message.Desk == desk })
+	return anyWithPrefix(&x.b.said, deskOrder(desk)) || slices.ContainsFunc(messageTable.staged(x).list, func(ch stagedChange[*boardpb.Posted]) bool { return ch.v.Message.Desk == desk })
 }
 
 // PutMessage adds a message. Its number, its place among replies, who and when are filled in here.
@@ -98,13 +100,13 @@ func (x *Txn) PutMessage(p *boardpb.Posted) {
 	m.ActingFor, m.Loop = x.actingBy(), x.cmd.GetLoop()
 	m.TMs, m.WallMs, m.Rev, m.Execution = x.T(), x.Wall(), x.Rev(), x.head.execution
 	x.head.liveBytes += MessageBytes(p)
-	x.messages.put(revKey(m.Sequence, ""), p, false)
+	messageTable.put(x, revKey(m.Sequence, ""), p, false)
 }
 
 // replies is that of the board, with those that this Txn makes.
 func (x *Txn) replies(to uint64) uint64 {
-	for i := len(x.messages.list) - 1; i >= 0; i-- {
-		if m := x.messages.list[i].v.Message; m.Parent == to {
+	for i := len(messageTable.staged(x).list) - 1; i >= 0; i-- {
+		if m := messageTable.staged(x).list[i].v.Message; m.Parent == to {
 			return m.Nth
 		}
 	}
@@ -142,8 +144,8 @@ func MessageBytes(p *boardpb.Posted) uint64 {
 }
 
 func (x *Txn) commitMessages(at uint64) {
-	commitPlain(x, at, &x.messages, &x.b.messages, (*encoder).posted)
-	for _, ch := range x.messages.list {
+	commitPlain(x, at, messageTable, (*encoder).posted)
+	for _, ch := range messageTable.staged(x).list {
 		switch {
 		case ch.drop:
 			x.b.unindexMessage(ch.v.Message)
@@ -241,9 +243,10 @@ func messageEntry(m *boardpb.Message) *boardpb.Entry {
 }
 
 // loadMessage adds a message; they come in the order of their numbers.
-func (s *State) loadMessage(b *board, p *boardpb.Posted) Sum {
+func loadMessage(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	p := r.GetPosted()
 	sum := s.enc.posted(b.name, p)
-	b.messages.put(0, revKey(p.Message.Sequence, ""), p, sum)
+	messageTable.on(b).put(0, revKey(p.Message.Sequence, ""), p, sum)
 	b.followMessage(p)
 	return sum
 }
@@ -258,7 +261,7 @@ func (b *board) talk() *btree.Set[string] {
 
 // Message returns a message by its number, or nil.
 func (b *Board) Message(sequence uint64) *boardpb.Posted {
-	p, _ := b.messages.get(revKey(sequence, ""), b.at)
+	p, _ := messageTable.in(b.published).get(revKey(sequence, ""), b.at)
 	if p == nil || p.Message.Rev > b.Rev() {
 		return nil
 	}
@@ -272,17 +275,17 @@ func (b *Board) Shows(p *boardpb.Posted) bool {
 
 // LastMessage is the number of the newest message that the board shows, over all desks.
 func (b *Board) LastMessage() uint64 {
-	n := b.messages.len()
+	n := messageTable.in(b.published).len()
 	if b.past != nil {
 		n = sort.Search(n, func(i int) bool {
-			_, r, _ := b.messages.tree.GetAt(i)
+			_, r, _ := messageTable.in(b.published).tree.GetAt(i)
 			return r.newest().Message.Rev > b.past.rev
 		})
 	}
 	if n == 0 {
 		return 0
 	}
-	_, r, _ := b.messages.tree.GetAt(n - 1)
+	_, r, _ := messageTable.in(b.published).tree.GetAt(n - 1)
 	return r.newest().Message.Sequence
 }
 

@@ -121,7 +121,7 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		}
 		return true
 	})
-	b.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
 		if l := r.newest().now; l.Unmet != unmet[key] || l.Dependents != dependents[key] {
 			each(l, unmet[key], dependents[key])
 		}

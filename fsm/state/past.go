@@ -157,19 +157,19 @@ func (p *past) phase(rec *phaseRecord) *boardpb.Phase {
 }
 
 func (b *board) lease(key string) *boardpb.Lease {
-	rec, _ := b.leases.get(key)
+	rec, _ := leaseTable.on(b).get(key)
 	return rec.current()
 }
 
 // leaseUnchanged tells whether this Txn did no more to a lease than give up earlier states.
 func (x *Txn) leaseUnchanged(key string) bool {
-	at := x.leases.lookup(key)
+	at := leaseTable.staged(x).lookup(key)
 	return at == nil || at.v == x.b.lease(key)
 }
 
 // pastBytes is what the earlier states of a lease still count for against the board's cap.
 func (x *Txn) pastBytes(key string) uint64 {
-	rec, ok := x.b.leases.get(key)
+	rec, ok := leaseTable.on(x.b).get(key)
 	if !ok {
 		return 0
 	}
@@ -193,8 +193,8 @@ func begunAnew(rec *leaseRecord, l *boardpb.Lease) bool {
 
 // dropLeaseState gives up the oldest state of a lease, if a given rev replaced it.
 func (x *Txn) dropLeaseState(key string, replaced uint64) {
-	rec, _ := x.b.leases.get(key)
-	if at := x.leases.lookup(key); at == nil || !begunAnew(rec, at.v) {
-		dropState(x, stateOf{ofLease, key}, &x.leases, &x.b.leases, replaced)
+	rec, _ := leaseTable.on(x.b).get(key)
+	if at := leaseTable.staged(x).lookup(key); at == nil || !begunAnew(rec, at.v) {
+		dropState(x, stateOf{ofLease, key}, leaseTable, replaced)
 	}
 }

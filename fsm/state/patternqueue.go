@@ -53,14 +53,14 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 		}
 	}
 	q := &patternQueue{pattern: p, used: c.clock}
-	b.leases.index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
 		if p.Match(key) && b.space(key) != nil {
 			q.follow(r.newest().now, +1)
 		}
 		return strings.HasPrefix(key, prefix)
 	})
 	c.clock += q.counts.Ready / patternQueueCopies // large queues bring the next sweep nearer
-	c.sweep(b.leases.len())
+	c.sweep(leaseTable.on(b).len())
 	q.used = c.clock
 	c.add(q)
 	return q

@@ -6,6 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var phaseTable = new(table[*phaseRecord, *boardpb.Phase]) // constant: by id
+var phaseDataTable = new(plainTable[*dataRecord])         // constant: by phase
+
 // phasePrefix makes the key of a phase's lock. No key holds a colon, so the lock is a lease
 // like any other, with the same generations and deadlines, and in no namespace.
 const phasePrefix = "phase:"
@@ -18,7 +21,7 @@ func PhaseOf(key string) (id string, ok bool) { return strings.CutPrefix(key, ph
 
 // Phase returns a phase, or nil. Callers must not change it: they put a changed copy.
 func (x *Txn) Phase(id string) *boardpb.Phase {
-	if at := x.phases.lookup(id); at != nil {
+	if at := phaseTable.staged(x).lookup(id); at != nil {
 		return at.v
 	}
 	return x.PhaseBefore(id)
@@ -26,16 +29,16 @@ func (x *Txn) Phase(id string) *boardpb.Phase {
 
 // PhaseBefore is a phase as it was before this Txn, or nil.
 func (x *Txn) PhaseBefore(id string) *boardpb.Phase {
-	rec, _ := x.b.phases.get(id)
+	rec, _ := phaseTable.on(x.b).get(id)
 	return rec.current()
 }
 
 // PhaseCount is how many phases the board had before this Txn.
-func (x *Txn) PhaseCount() int { return x.b.phases.len() }
+func (x *Txn) PhaseCount() int { return phaseTable.on(x.b).len() }
 
 // Phases calls each for the phases the board had before this Txn, as they are now, in order.
 func (x *Txn) Phases(each func(p *boardpb.Phase)) {
-	x.b.phases.index.Scan(func(id string, _ *Record[*phaseRecord]) bool {
+	phaseTable.on(x.b).index.Scan(func(id string, _ *Record[*phaseRecord]) bool {
 		each(x.Phase(id))
 		return true
 	})
@@ -54,12 +57,12 @@ func (x *Txn) PutPhase(p *boardpb.Phase) {
 	}
 	p.Author, p.ActingFor, p.Loop = Principal(x.cmd.GetActor()), x.actingBy(), x.cmd.GetLoop()
 	p.TMs, p.WallMs, p.Rev, p.Execution = x.T(), x.Wall(), x.Rev(), x.head.execution
-	x.phases.put(p.Id, p, false)
+	phaseTable.put(x, p.Id, p, false)
 }
 
 // PhaseData returns one retained version of a phase's data, or nil; version 0 has none.
 func (x *Txn) PhaseData(id string, version uint64) *boardpb.PhaseData {
-	data, _ := lookup(&x.phaseData, &x.b.phaseData, id)
+	data, _ := lookup(x, phaseDataTable, id)
 	return dataOf(data, version)
 }
 
@@ -88,12 +91,12 @@ func (x *Txn) PutPhaseData(d *boardpb.PhaseData, modified []string) {
 	if len(next.versions) > PhaseVersions {
 		x.dropOldestData(next)
 	}
-	x.phaseData.put(d.Phase, next, false)
+	phaseDataTable.put(x, d.Phase, next, false)
 }
 
 func (x *Txn) dataCopy(phase string) *dataRecord {
 	next := &dataRecord{}
-	if data, _ := lookup(&x.phaseData, &x.b.phaseData, phase); data != nil {
+	if data, _ := lookup(x, phaseDataTable, phase); data != nil {
 		*next = *data
 	}
 	return next
@@ -116,7 +119,7 @@ func (x *Txn) KeepOnlyNewestPhaseData(id string) {
 	for len(next.versions) > 1 {
 		x.dropOldestData(next)
 	}
-	x.phaseData.put(id, next, false)
+	phaseDataTable.put(x, id, next, false)
 }
 
 // PhaseBytes is what a version of a phase's data counts for against the board's cap.
@@ -137,24 +140,28 @@ func ClonePhase(p *boardpb.Phase) *boardpb.Phase {
 // commitPhases commits phases, each with its earlier states, and their data.
 func (x *Txn) commitPhases(at uint64) {
 	b, e := x.b, &x.s.enc
-	for i := range x.phases.list {
-		p := x.phases.list[i].v
-		rec, known := b.phases.get(p.Id)
+	for i := range phaseTable.staged(x).list {
+		p := phaseTable.staged(x).list[i].v
+		rec, known := phaseTable.on(b).get(p.Id)
 		next := &phaseRecord{now: p, nowSum: e.phase(b.name, p)}
 		if known {
 			next = succeed(x, stateOf{ofPhase, p.Id}, rec, e.phaseState(b.name, rec.nowSum), p, next.nowSum)
 		}
-		b.phases.put(at, p.Id, next, Sum{})
+		phaseTable.on(b).put(at, p.Id, next, Sum{})
 		followStates(b, stateOf{ofPhase, p.Id}, rec, next)
 		x.account(rec.sum(), next.sum())
 	}
-	for i := range x.phaseData.list {
-		ch := &x.phaseData.list[i]
-		if old, _ := b.phaseData.get(ch.key); old != nil {
+}
+
+func (x *Txn) commitPhaseData(at uint64) {
+	b := x.b
+	for i := range phaseDataTable.staged(x).list {
+		ch := &phaseDataTable.staged(x).list[i]
+		if old, _ := phaseDataTable.on(b).get(ch.key); old != nil {
 			x.account(old.total, Sum{})
 		}
 		x.account(Sum{}, ch.v.total)
-		b.phaseData.put(at, ch.key, ch.v, Sum{})
+		phaseDataTable.on(b).put(at, ch.key, ch.v, Sum{})
 	}
 }
 
@@ -163,7 +170,7 @@ func (b *Board) Phase(id string) *boardpb.Phase {
 	if b.Ended() {
 		return b.pastPhase(id).GetPhase()
 	}
-	rec, _ := b.phases.get(id, b.at)
+	rec, _ := phaseTable.in(b.published).get(id, b.at)
 	if b.past != nil {
 		return b.past.phase(rec)
 	}
@@ -175,7 +182,7 @@ func (b *Board) Phases(from string, each func(id string, p *boardpb.Phase) bool)
 		b.eachPastPhase(from, each)
 		return
 	}
-	b.phases.ascend(from, b.at, func(id string, rec *phaseRecord) bool {
+	phaseTable.in(b.published).ascend(from, b.at, func(id string, rec *phaseRecord) bool {
 		p := rec.now
 		if b.past != nil {
 			p = b.past.phase(rec)
@@ -192,7 +199,7 @@ func (b *Board) PhaseData(id string, version uint64) *boardpb.PhaseData {
 		}
 		return nil
 	}
-	data, _ := b.phaseData.get(id, b.at)
+	data, _ := phaseDataTable.in(b.published).get(id, b.at)
 	d := dataOf(data, version)
 	if b.past != nil && version > 0 && d == nil && data != nil {
 		if later := FindVersion(data.versions, version); later < len(data.versions) {

@@ -24,8 +24,8 @@ func (x *Txn) dropPhaseHistory(full func() bool) (highest uint64) {
 // and returns the highest such rev. The phases take turns, so each keeps its recent versions for merges.
 func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint64) {
 	var turns []*dataRecord
-	x.b.phaseData.index.Scan(func(id string, _ *Record[*dataRecord]) bool {
-		if data, _ := lookup(&x.phaseData, &x.b.phaseData, id); len(data.versions) > 1 {
+	phaseDataTable.on(x.b).index.Scan(func(id string, _ *Record[*dataRecord]) bool {
+		if data, _ := lookup(x, phaseDataTable, id); len(data.versions) > 1 {
 			turns = append(turns, x.dataCopy(id))
 		}
 		return true
@@ -34,7 +34,7 @@ func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint
 	for ; len(turns) > 0; turns = turns[1:] {
 		if data := turns[0]; len(data.versions) > 1 && more(data.versions[1].Rev) {
 			x.dropOldestData(data)
-			x.phaseData.put(data.versions[0].Phase, data, false)
+			phaseDataTable.put(x, data.versions[0].Phase, data, false)
 			highest = max(highest, data.versions[0].Rev)
 			turns = append(turns, data)
 		}
@@ -49,8 +49,8 @@ func (x *Txn) dropPastPhases(more func() bool) (highest uint64) {
 		return 0
 	}
 	var oldest []string
-	x.b.pastPhases.index.Scan(func(key string, r *Record[*boardpb.PastPhase]) bool {
-		if x.pastPhases.lookup(key) == nil {
+	pastPhaseTable.on(x.b).index.Scan(func(key string, r *Record[*boardpb.PastPhase]) bool {
+		if pastPhaseTable.staged(x).lookup(key) == nil {
 			oldest = append(oldest, revKey(r.newest().EndedRev, key))
 		}
 		return true
@@ -58,9 +58,9 @@ func (x *Txn) dropPastPhases(more func() bool) (highest uint64) {
 	slices.Sort(oldest)
 	for ; len(oldest) > 0 && more(); oldest = oldest[1:] {
 		rev, key := splitRevKey(oldest[0])
-		old, _ := x.b.pastPhases.get(key)
+		old, _ := pastPhaseTable.on(x.b).get(key)
 		x.head.liveBytes -= PastPhaseBytes(old)
-		x.pastPhases.put(key, nil, true)
+		pastPhaseTable.put(x, key, nil, true)
 		highest = rev
 	}
 	return highest

@@ -100,7 +100,7 @@ func (b *board) indexItem(l *boardpb.Lease) {
 		b.expiring[space.Number].Insert(revKey(l.Rev, l.Key))
 	}
 	b.statuses.add(l)
-	b.patterns.follow(l, +1, b.leases.len())
+	b.patterns.follow(l, +1, leaseTable.on(b).len())
 }
 
 // unindexItem undoes indexItem.
@@ -116,7 +116,7 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 		b.expiring[space.Number].Delete(revKey(l.Rev, l.Key))
 	}
 	b.statuses.remove(l)
-	b.patterns.follow(l, -1, b.leases.len())
+	b.patterns.follow(l, -1, leaseTable.on(b).len())
 }
 
 // notePosting fills in what belongs to one posting of a key, and clears it when the item is deleted.

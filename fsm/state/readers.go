@@ -6,29 +6,34 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var readerTable = new(plainTable[*boardpb.Readers]) // constant: by ref
+var pairTable = new(plainTable[*boardpb.ReadPair])  // constant: by reader and author
+
+func keyOfPair(v *boardpb.ReadPair) string { return pairID(v.Reader, v.Author) }
+
 // Readers is who was shown what others wrote in a record, or nil. The ref has no number.
 func (x *Txn) Readers(ref string) *boardpb.Readers {
-	r, _ := lookup(&x.readers, &x.b.readers, ref)
+	r, _ := lookup(x, readerTable, ref)
 	return r
 }
 
 // PutReaders replaces the readers of a record.
-func (x *Txn) PutReaders(r *boardpb.Readers) { x.readers.put(r.Ref, r, false) }
+func (x *Txn) PutReaders(r *boardpb.Readers) { readerTable.put(x, r.Ref, r, false) }
 
 // AddReads counts reads of one principal of what another wrote. Where more pairs were seen
 // than are counted one by one, the board's sum still has them.
 func (x *Txn) AddReads(reader, author string, n uint64) {
 	x.head.counters.CrossReads += n
 	id := pairID(reader, author)
-	p, known := lookup(&x.pairs, &x.b.pairs, id)
-	if !known && x.b.pairs.len()+x.newPairs >= MaxReadPairs {
+	p, known := lookup(x, pairTable, id)
+	if !known && pairTable.on(x.b).len()+x.newPairs >= MaxReadPairs {
 		x.head.counters.ReadsUnpaired += n
 		return
 	}
 	if !known {
 		x.newPairs++
 	}
-	x.pairs.put(id, &boardpb.ReadPair{Reader: reader, Author: author, Count: p.GetCount() + n}, false)
+	pairTable.put(x, id, &boardpb.ReadPair{Reader: reader, Author: author, Count: p.GetCount() + n}, false)
 }
 
 func pairID(reader, author string) string { return reader + "\x00" + author }
@@ -37,20 +42,20 @@ func pairID(reader, author string) string { return reader + "\x00" + author }
 func (x *Txn) forgetReaders(key string) {
 	for _, kind := range []RefKind{RefKey, RefLease} {
 		if ref := (Ref{Kind: kind, Key: key}).String(); x.Readers(ref) != nil {
-			x.readers.put(ref, nil, true)
+			readerTable.put(x, ref, nil, true)
 		}
 	}
 }
 
 // Readers is who was shown what others wrote in a record, or nil. The ref has no number.
 func (b *Board) Readers(ref string) *boardpb.Readers {
-	r, _ := b.readers.get(ref, b.at)
+	r, _ := readerTable.in(b.published).get(ref, b.at)
 	return r
 }
 
 // ReadPairs are the pairs of reader and author, those that read most first.
 func (b *Board) ReadPairs() (pairs []*boardpb.ReadPair) {
-	b.pairs.ascend("", b.at, func(_ string, p *boardpb.ReadPair) bool {
+	pairTable.in(b.published).ascend("", b.at, func(_ string, p *boardpb.ReadPair) bool {
 		pairs = append(pairs, p)
 		return true
 	})

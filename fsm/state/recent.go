@@ -165,7 +165,7 @@ func (b *board) item(space *Space, e *boardpb.Entry) Current {
 }
 
 func (b *board) forgetCurrent(at uint64, e *boardpb.Entry) {
-	if b.current.remove(at, e, b.entries.garbage) > 0 {
+	if b.current.remove(at, e, entryTable.on(b).garbage) > 0 {
 		b.authors.forget(e.Author)
 	}
 }

@@ -61,8 +61,8 @@ type Table[V any] struct {
 	}
 }
 
-func newTable[V any](g *garbage) Table[V] {
-	return Table[V]{
+func newTable[V any](g *garbage) *Table[V] {
+	return &Table[V]{
 		records: map[string]*Record[V]{},
 		index:   btree.NewMap[string, *Record[V]](32),
 		dirty:   true,

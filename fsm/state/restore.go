@@ -11,6 +11,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var partTable = new(plainTable[*boardpb.RestorePart]) // constant: by number, on the cluster's board only
+
 // RestoredGenerations is what one restore lifts every generation of a board by (SPEC F-35):
 // far more than a board can have granted since it was saved, and small enough for 2^23 of them.
 const RestoredGenerations = 1 << 40
@@ -22,29 +24,26 @@ var ErrLevel = errors.New("it was saved at feature level 2, and this cluster is 
 func (x *Txn) Part() *boardpb.RestorePart { return x.s.boards[ClusterBoard].newestPart() }
 
 func (b *board) newestPart() *boardpb.RestorePart {
-	if _, r, ok := b.parts.index.Max(); ok {
+	if _, r, ok := partTable.on(b).index.Max(); ok {
 		return r.newest()
 	}
 	return nil
 }
 
 // PutPart adds a part behind the others.
-func (x *Txn) PutPart(p *boardpb.RestorePart) { x.parts.put(numberKey(p.Part), p, false) }
+func (x *Txn) PutPart(p *boardpb.RestorePart) { partTable.put(x, numberKey(p.Part), p, false) }
 
 // DropParts gives up what was brought.
 func (x *Txn) DropParts() {
-	x.b.parts.index.Scan(func(key string, _ *Record[*boardpb.RestorePart]) bool {
-		x.parts.put(key, nil, true)
+	partTable.on(x.b).index.Scan(func(key string, _ *Record[*boardpb.RestorePart]) bool {
+		partTable.put(x, key, nil, true)
 		return true
 	})
 }
 
 // commitParts moves their deadline with them: that of the newest.
 func (x *Txn) commitParts(at uint64) {
-	if len(x.parts.list) == 0 {
-		return
-	}
-	x.s.followParts(x.b, func() { commitPlain(x, at, &x.parts, &x.b.parts, (*encoder).restorePart) })
+	x.s.followParts(x.b, func() { commitPlain(x, at, partTable, (*encoder).restorePart) })
 }
 
 func (s *State) followParts(b *board, change func()) {
@@ -64,7 +63,7 @@ func partsDeadline(b *board, p *boardpb.RestorePart) Deadline {
 // brought reads the records that the parts hold. Each is of the board name.
 func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err error) {
 	var all []byte
-	s.boards[ClusterBoard].parts.index.Scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
+	partTable.on(s.boards[ClusterBoard]).index.Scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
 		all = append(all, r.newest().Data...)
 		return true
 	})
@@ -184,7 +183,7 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 // and items that wait for their time; and the loops that have not ended. Linear in both: an
 // operator's act. What this Txn staged does not show.
 func (x *Txn) Unfinished() (held, waiting, loops []string) {
-	x.b.leases.index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
 		switch l := r.newest().now; {
 		case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
 			held = append(held, key)
@@ -193,7 +192,7 @@ func (x *Txn) Unfinished() (held, waiting, loops []string) {
 		}
 		return true
 	})
-	x.b.loops.index.Scan(func(id string, r *Record[*boardpb.Loop]) bool {
+	loopTable.on(x.b).index.Scan(func(id string, r *Record[*boardpb.Loop]) bool {
 		if r.newest().State != boardpb.LoopState_LOOP_STATE_ENDED {
 			loops = append(loops, id)
 		}

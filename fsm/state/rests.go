@@ -20,7 +20,7 @@ const MaxRestsOn = 64
 // entries rest on is looked at once for all that are read through one Board. Where citations
 // cannot be followed to their end, the Mark has More set.
 func (b *Board) Mark(e *boardpb.Entry) *boardpb.Mark {
-	if e == nil || b.marks.len() == 0 {
+	if e == nil || markTable.in(b.published).len() == 0 {
 		return nil
 	}
 	m := &boardpb.Mark{Ref: EntryRef(e)}
@@ -134,7 +134,7 @@ func (b *Board) mayHideInvalid(cited string, citedAtRev uint64) bool {
 func (b *Board) mayRestOnInvalid(rev uint64) bool {
 	if b.rests.firstInvalidRev == nil {
 		first := uint64(math.MaxUint64)
-		b.marks.ascend("", b.at, func(ref string, v *boardpb.Invalidation) bool {
+		markTable.in(b.published).ascend("", b.at, func(ref string, v *boardpb.Invalidation) bool {
 			if v.Rev <= b.Rev() {
 				first = min(first, b.EntryByRef(ref).GetRev()) // 0 if the record is gone
 			}

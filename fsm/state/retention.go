@@ -108,10 +108,10 @@ func (x *Txn) Remove(key string) (version uint64) {
 // LeaseKeys calls each for the keys with a lease record, in order from one key on.
 // What this Txn staged does not show.
 func (x *Txn) LeaseKeys(from string, each func(key string) bool) {
-	x.b.leases.index.Ascend(from, func(key string, _ *Record[*leaseRecord]) bool { return each(key) })
+	leaseTable.on(x.b).index.Ascend(from, func(key string, _ *Record[*leaseRecord]) bool { return each(key) })
 }
 
 // EntryKeys is LeaseKeys for the keys with versions.
 func (x *Txn) EntryKeys(from string, each func(key string) bool) {
-	x.b.entries.index.Ascend(from, func(key string, _ *Record[*Key]) bool { return each(key) })
+	entryTable.on(x.b).index.Ascend(from, func(key string, _ *Record[*Key]) bool { return each(key) })
 }

@@ -42,7 +42,7 @@ func (x *Txn) dropTombs(except string, limit int, more func() bool) {
 	var oldest []string
 	x.b.tombs.Scan(func(rk string) bool {
 		_, key := splitRevKey(rk)
-		if key != except && x.entries.lookup(key) == nil && x.leaseUnchanged(key) {
+		if key != except && entryTable.staged(x).lookup(key) == nil && x.leaseUnchanged(key) {
 			oldest = append(oldest, key)
 		}
 		return len(oldest) < limit
@@ -65,15 +65,15 @@ func (x *Txn) forget(key string, rev uint64) {
 		for _, e := range k.versions {
 			x.head.liveBytes -= EntryBytes(e)
 		}
-		x.entries.put(key, nil, true)
+		entryTable.put(x, key, nil, true)
 	}
 	if l := x.Lease(key); l != nil {
 		x.head.generationFloor = max(x.head.generationFloor, l.Generation)
 		x.head.liveBytes -= leaseOverhead + x.pastBytes(key)
-		x.leases.put(key, nil, true)
+		leaseTable.put(x, key, nil, true)
 	}
 	if x.Conflicts(key) != nil {
-		x.conflicts.put(key, nil, true)
+		conflictTable.put(x, key, nil, true)
 	}
 	x.forgetReaders(key)
 }
@@ -96,7 +96,7 @@ func (b *board) followTomb(key string, old *Key, oldLease *boardpb.Lease) {
 	if at, was := tombAt(key, old, oldLease); was {
 		b.tombs.Delete(at)
 	}
-	k, _ := b.entries.get(key)
+	k, _ := entryTable.on(b).get(key)
 	if at, is := tombAt(key, k, b.lease(key)); is {
 		b.tombs.Insert(at)
 	}
@@ -131,7 +131,7 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 		x.oldFrom = replaced{r.by, r.version, r.key + "\x00"} // the next write of this Txn goes on from there
 		switch k := x.Key(r.key); {
 		case r.version == ofPhase:
-			dropState(x, stateOf{ofPhase, r.key}, &x.phases, &x.b.phases, r.by)
+			dropState(x, stateOf{ofPhase, r.key}, phaseTable, r.by)
 		case r.version == ofLease:
 			x.dropLeaseState(r.key, r.by)
 		case k == nil || k.versions[0].Version != r.version:
@@ -141,7 +141,7 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 		default:
 			next := *k
 			x.dropOldest(&next)
-			x.entries.put(r.key, &next, false)
+			entryTable.put(x, r.key, &next, false)
 		}
 		highest = r.by
 		return true
@@ -200,7 +200,8 @@ func (b *board) followVersions(key string, old, k *Key) {
 }
 
 // stagedLen is how many records a table will have after the staged changes.
-func stagedLen[V any](c *staged[V], t *Table[V]) int {
+func stagedLen[V any](x *Txn, of *plainTable[V]) int {
+	c, t := of.staged(x), of.on(x.b)
 	n := t.len()
 	for i := range c.list {
 		switch _, exists := t.get(c.list[i].key); {

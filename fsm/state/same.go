@@ -23,7 +23,7 @@ func (x *Txn) SameItem(key string, value []byte) *boardpb.Entry {
 	if len(current) == 0 {
 		return nil
 	}
-	committed, _ := b.entries.get(key)
+	committed, _ := entryTable.on(b).get(key)
 	s := b.sameOf(key, committed)
 	oldest := current[0].Version
 	is := func(e *boardpb.Entry) bool {

@@ -8,6 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var entryTable = new(plainTable[*Key])                    // constant: by key
+var leaseTable = new(table[*leaseRecord, *boardpb.Lease]) // constant: by key
+
 // series is versions of one thing, oldest first, each with its digest. A longer one shares the
 // array with the one it was made from, which readers may hold: nothing in it is ever changed.
 type series[V any] struct {
@@ -238,8 +241,8 @@ func succeed[V dated](x *Txn, of stateOf, rec *states[V], wasSum Sum, now V, sum
 
 // dropState gives up the oldest state that this Txn has not given up yet, if a given rev
 // replaced it.
-func dropState[V dated](x *Txn, of stateOf, c *staged[V], t *Table[*states[V]], replaced uint64) {
-	rec, kept := t.get(of.key)
+func dropState[V dated](x *Txn, of stateOf, t *table[*states[V], V], replaced uint64) {
+	rec, kept := t.on(x.b).get(of.key)
 	n := x.lostStates[of]
 	if !kept || n >= len(rec.past.versions) || rec.replacedAt(n) != replaced {
 		return
@@ -249,8 +252,8 @@ func dropState[V dated](x *Txn, of stateOf, c *staged[V], t *Table[*states[V]], 
 	}
 	x.lostStates[of] = n + 1
 	x.head.liveBytes -= pastOverhead
-	if c.lookup(of.key) == nil {
-		c.put(of.key, rec.now, false) // so that Commit comes by
+	if t.staged(x).lookup(of.key) == nil {
+		t.put(x, of.key, rec.now, false) // so that Commit comes by
 	}
 }
 

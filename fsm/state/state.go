@@ -51,6 +51,9 @@ func New() *State {
 		touched:   map[string]*board{},
 		shown:     btree.NewMap[string, *published](8),
 	}
+	for i, t := range tables {
+		s.txn.staged[i] = t.newStaged()
+	}
 	settings := DefaultSettings()
 	schema, bad := CompileSchema(settings.Namespaces)
 	if bad != nil {

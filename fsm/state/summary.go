@@ -98,7 +98,7 @@ func (b *Board) SummaryOf(desk string, thread, sequence uint64) (found *boardpb.
 // summaryFor is a summary that stands for a message, or, where the board shows an earlier commit, the
 // one that it replaced since.
 func (b *Board) summaryFor(n, sequence uint64) *boardpb.Posted {
-	p, _ := b.messages.get(revKey(n, ""), b.at)
+	p, _ := messageTable.in(b.published).get(revKey(n, ""), b.at)
 	if p == nil || sequence < p.Digest.GetFrom() || sequence > p.Digest.GetThrough() {
 		return nil
 	}

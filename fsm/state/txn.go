@@ -8,6 +8,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var loopTable = new(plainTable[*boardpb.Loop])              // constant: by id
+var conflictTable = new(plainTable[*boardpb.ConflictCount]) // constant: by key
+var rateTable = new(plainTable[*boardpb.NoteRate])          // constant: by principal
+
 // Txn is the only mutator. It collects changes to one board and applies them at Commit;
 // until then nothing is written, so a refused command leaves nothing behind.
 type Txn struct {
@@ -16,32 +20,10 @@ type Txn struct {
 	cmd  *boardpb.Command
 	head head
 
-	entries     staged[*Key]
-	leases      staged[*boardpb.Lease]
-	loops       staged[*boardpb.Loop]
-	kept        staged[*boardpb.Kept]
-	answers     []answered
-	conflicts   staged[*boardpb.ConflictCount]
-	rates       staged[*boardpb.NoteRate]
-	marks       staged[*boardpb.Invalidation]
-	readers     staged[*boardpb.Readers]
-	pairs       staged[*boardpb.ReadPair]
-	usage       staged[*boardpb.Usage]
-	phases      staged[*boardpb.Phase]
-	phaseData   staged[*dataRecord]
-	disputes    staged[*boardpb.PhaseConflict]
-	parts       staged[*boardpb.RestorePart]
-	audit       staged[*boardpb.AuditRecord]
-	pastPhases  staged[*boardpb.PastPhase]
-	waits       staged[*boardpb.Wait]
-	executions  staged[*boardpb.Execution]
-	messages    staged[*boardpb.Posted]
-	watermarks  staged[*boardpb.Watermark]
-	files       staged[*boardpb.File]
-	fileChanges staged[*boardpb.FileChange]
-	seen        staged[*boardpb.FileSeen]
-	members     staged[*boardpb.Member]
-	events      []*boardpb.Event
+	staged  [maxTables]interface{ reset() } // a *staged for each table of the list
+	changed tableSet                        // those that hold something
+	answers []answered
+	events  []*boardpb.Event
 
 	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
 	oldFrom       replaced                   // up to where history was given up for room
@@ -100,18 +82,15 @@ func (c *staged[V]) put(key string, v V, drop bool) {
 }
 
 func (c *staged[V]) reset() {
-	if len(c.list) == 0 {
-		return
-	}
 	clear(c.list)
 	c.list, c.find = c.list[:0], nil
 }
 
-func lookup[V any](c *staged[V], t *Table[V], key string) (V, bool) {
-	if at := c.lookup(key); at != nil {
+func lookup[V any](x *Txn, t *plainTable[V], key string) (V, bool) {
+	if at := t.staged(x).lookup(key); at != nil {
 		return at.v, !at.drop
 	}
-	return t.get(key)
+	return t.on(x.b).get(key)
 }
 
 // BeginTxn opens the one Txn on a board, which must exist. The command names whom events
@@ -125,33 +104,11 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 
 // Discard forgets everything staged. The Txn may go on.
 func (x *Txn) Discard() {
-	x.entries.reset()
-	x.leases.reset()
-	x.loops.reset()
-	x.kept.reset()
+	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
+	x.changed = 0
 	clear(x.answers)
 	x.answers = x.answers[:0]
-	x.conflicts.reset()
-	x.rates.reset()
-	x.marks.reset()
-	x.readers.reset()
-	x.pairs.reset()
-	x.usage.reset()
-	x.phases.reset()
-	x.phaseData.reset()
-	x.disputes.reset()
-	x.parts.reset()
-	x.audit.reset()
-	x.pastPhases.reset()
-	x.executions.reset()
-	x.waits.reset()
 	x.served = nil
-	x.messages.reset()
-	x.watermarks.reset()
-	x.files.reset()
-	x.fileChanges.reset()
-	x.seen.reset()
-	x.members.reset()
 	x.modified, x.cited, x.oldFrom, x.paths = nil, nil, replaced{}, nil
 	clear(x.events)
 	x.events = x.events[:0]
@@ -195,7 +152,7 @@ func (x *Txn) Close() { x.head.closedRev = x.Rev() }
 
 // Key returns the versions of a key, or nil if it has no record.
 func (x *Txn) Key(key string) *Key {
-	k, _ := lookup(&x.entries, &x.b.entries, key)
+	k, _ := lookup(x, entryTable, key)
 	return k
 }
 
@@ -253,7 +210,7 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	case !wasLive && !e.Deleted:
 		x.head.keys++
 	}
-	x.entries.put(e.Key, next, false)
+	entryTable.put(x, e.Key, next, false)
 }
 
 func (x *Txn) dropOldest(k *Key) {
@@ -284,7 +241,7 @@ func (x *Txn) actingBy() string {
 // Lease returns the lease record of a key, or nil. Callers must not change it: they put
 // a changed copy.
 func (x *Txn) Lease(key string) *boardpb.Lease {
-	if at := x.leases.lookup(key); at != nil {
+	if at := leaseTable.staged(x).lookup(key); at != nil {
 		return at.v
 	}
 	return x.b.lease(key)
@@ -308,7 +265,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 		x.addHold(was, -1)
 		x.addHold(is, +1)
 	}
-	x.leases.put(l.Key, l, false)
+	leaseTable.put(x, l.Key, l, false)
 	x.updateDependents(old, l)
 }
 
@@ -329,19 +286,19 @@ func (x *Txn) addHold(loop string, n int) {
 
 // Loop returns a loop, or nil; PutLoop replaces it; DropLoop forgets it and its window.
 func (x *Txn) Loop(id string) *boardpb.Loop {
-	l, _ := lookup(&x.loops, &x.b.loops, id)
+	l, _ := lookup(x, loopTable, id)
 	return l
 }
 
 func (x *Txn) PutLoop(l *boardpb.Loop) {
-	x.loops.put(l.Id, l, false)
+	loopTable.put(x, l.Id, l, false)
 	if l.State == boardpb.LoopState_LOOP_STATE_ENDED && x.FileSeen(l.Id) != nil {
-		x.seen.put(l.Id, nil, true)
+		seenTable.put(x, l.Id, nil, true)
 	}
 }
 
 func (x *Txn) DropLoop(id string) {
-	x.loops.put(id, nil, true)
+	loopTable.put(x, id, nil, true)
 	x.dropAnswers(id)
 }
 
@@ -351,11 +308,11 @@ func (x *Txn) KeepOnlyNewest(key string) {
 	for len(next.versions) > 1 {
 		x.dropOldest(&next)
 	}
-	x.entries.put(key, &next, false)
+	entryTable.put(x, key, &next, false)
 }
 
 // LoopCount is how many loops the board remembers.
-func (x *Txn) LoopCount() int { return x.b.loops.len() }
+func (x *Txn) LoopCount() int { return loopTable.on(x.b).len() }
 
 // OldestEndedLoop is the id of the loop that ended longest ago, or "". What this Txn staged does not show.
 func (x *Txn) OldestEndedLoop() (id string) {
@@ -392,11 +349,11 @@ func (x *Txn) Holdings(loop string, limit int, due bool) []string {
 
 // Kept returns what was answered to an idempotency key, or nil; PutKept and DropKept change the memory.
 func (x *Txn) Kept(id string) *boardpb.Kept {
-	k, _ := lookup(&x.kept, &x.b.kept, id)
+	k, _ := lookup(x, keptTable, id)
 	return k
 }
-func (x *Txn) PutKept(k *boardpb.Kept) { x.kept.put(k.Id, k, false) }
-func (x *Txn) DropKept(id string)      { x.kept.put(id, nil, true) }
+func (x *Txn) PutKept(k *boardpb.Kept) { keptTable.put(x, k.Id, k, false) }
+func (x *Txn) DropKept(id string)      { keptTable.put(x, id, nil, true) }
 
 // IdemCount is how many idempotency keys the board and the principal have.
 func (x *Txn) IdemCount(principal string) (board, own int) {
@@ -423,10 +380,10 @@ func (x *Txn) OldestIdem(principal string, limit int) (board, own []*boardpb.Kep
 // Conflicts returns the running conflicts on a key, or nil; PutConflicts replaces them
 // and drops an empty list.
 func (x *Txn) Conflicts(key string) *boardpb.ConflictCount {
-	c, _ := lookup(&x.conflicts, &x.b.conflicts, key)
+	c, _ := lookup(x, conflictTable, key)
 	return c
 }
-func (x *Txn) PutConflicts(c *boardpb.ConflictCount) { x.conflicts.put(c.Key, c, len(c.By) == 0) }
+func (x *Txn) PutConflicts(c *boardpb.ConflictCount) { conflictTable.put(x, c.Key, c, len(c.By) == 0) }
 
 // NoteAllowed counts one refusal note of a principal, and tells whether it may be kept.
 func (x *Txn) NoteAllowed(principal string) bool {
@@ -435,7 +392,7 @@ func (x *Txn) NoteAllowed(principal string) bool {
 		return false
 	}
 	r.Count++
-	x.rates.put(principal, r, false)
+	rateTable.put(x, principal, r, false)
 	return true
 }
 
@@ -443,12 +400,12 @@ func (x *Txn) NoteAllowed(principal string) bool {
 func (x *Txn) rate(principal string) *boardpb.NoteRate {
 	if second := uint64(x.T() / 1000); second != x.head.noteSecond {
 		x.head.noteSecond = second
-		x.b.rates.index.Scan(func(name string, _ *Record[*boardpb.NoteRate]) bool {
-			x.rates.put(name, nil, true)
+		rateTable.on(x.b).index.Scan(func(name string, _ *Record[*boardpb.NoteRate]) bool {
+			rateTable.put(x, name, nil, true)
 			return true
 		})
 	}
-	r, _ := lookup(&x.rates, &x.b.rates, principal)
+	r, _ := lookup(x, rateTable, principal)
 	return &boardpb.NoteRate{Principal: principal, Count: r.GetCount(), Audited: r.GetAudited(), Summed: r.GetSummed()}
 }
 

@@ -7,6 +7,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var usageTable = new(plainTable[*boardpb.Usage]) // constant: by the pattern of the namespace
+
 // The default duration of a lease follows from how long work took (SPEC LS-4): three times
 // the 95th percentile of enough completions, within bounds.
 const (
@@ -72,12 +74,12 @@ func (b *Board) LeaseDefault(s *Space) int64 { return leaseDefault(s, b.Usage(s)
 
 // Usage is what the board remembers of how a namespace is used, or nil.
 func (b *Board) Usage(s *Space) *boardpb.Usage {
-	u, _ := b.usage.get(s.Pattern.String(), b.at)
+	u, _ := usageTable.in(b.published).get(s.Pattern.String(), b.at)
 	return u
 }
 
 func (x *Txn) usageOf(s *Space) *boardpb.Usage {
-	u, _ := lookup(&x.usage, &x.b.usage, s.Pattern.String())
+	u, _ := lookup(x, usageTable, s.Pattern.String())
 	return u
 }
 
@@ -92,7 +94,7 @@ func (x *Txn) Use(key string, count func(u *boardpb.Usage)) {
 		next = CloneUsage(u)
 	}
 	count(next)
-	x.usage.put(next.Pattern, next, false)
+	usageTable.put(x, next.Pattern, next, false)
 }
 
 // Worked adds one time from claim to complete.
@@ -112,9 +114,9 @@ func (x *Txn) forgetUsage(schema *Schema) {
 	for _, s := range schema.spaces {
 		kept[s.Pattern.String()] = true
 	}
-	x.b.usage.index.Scan(func(pattern string, _ *Record[*boardpb.Usage]) bool {
+	usageTable.on(x.b).index.Scan(func(pattern string, _ *Record[*boardpb.Usage]) bool {
 		if !kept[pattern] {
-			x.usage.put(pattern, nil, true)
+			usageTable.put(x, pattern, nil, true)
 		}
 		return true
 	})
@@ -127,21 +129,21 @@ const backlogsRecord = ""
 // Backlogs are the lists of items that the board remembers, the one that was idle longest first.
 // Callers must not change them.
 func (x *Txn) Backlogs() []*boardpb.Backlog {
-	u, _ := lookup(&x.usage, &x.b.usage, backlogsRecord)
+	u, _ := lookup(x, usageTable, backlogsRecord)
 	return u.GetBacklogs()
 }
 
 // Backlogs are the same lists for a reader.
 func (b *Board) Backlogs() []*boardpb.Backlog {
-	u, _ := b.usage.get(backlogsRecord, b.at)
+	u, _ := usageTable.in(b.published).get(backlogsRecord, b.at)
 	return u.GetBacklogs()
 }
 
 // PutBacklogs replaces them.
 func (x *Txn) PutBacklogs(list []*boardpb.Backlog) {
 	if len(list) > 0 {
-		x.usage.put(backlogsRecord, &boardpb.Usage{Backlogs: list}, false)
+		usageTable.put(x, backlogsRecord, &boardpb.Usage{Backlogs: list}, false)
 	} else if len(x.Backlogs()) > 0 {
-		x.usage.put(backlogsRecord, nil, true)
+		usageTable.put(x, backlogsRecord, nil, true)
 	}
 }

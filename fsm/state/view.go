@@ -33,40 +33,15 @@ type published struct {
 	sum      Sum // of its records
 	settSum  Sum
 
-	entries     Index[*Key]
-	leases      Index[*leaseRecord]
-	loops       Index[*boardpb.Loop]
-	kept        Index[*boardpb.Kept]
-	windows     Index[*window]
-	conflicts   Index[*boardpb.ConflictCount]
-	rates       Index[*boardpb.NoteRate]
-	marks       Index[*boardpb.Invalidation]
-	readers     Index[*boardpb.Readers]
-	pairs       Index[*boardpb.ReadPair]
-	citing      *btree.Set[string]
-	usage       Index[*boardpb.Usage]
-	phases      Index[*phaseRecord]
-	phaseData   Index[*dataRecord]
-	audit       Index[*boardpb.AuditRecord]
-	pastPhases  Index[*boardpb.PastPhase]
-	waits       Index[*boardpb.Wait]
-	executions  Index[*boardpb.Execution]
-	disputes    Index[*boardpb.PhaseConflict]
-	messages    Index[*boardpb.Posted]
-	watermarks  Index[*boardpb.Watermark]
-	said        *btree.Set[string]
-	floors      Index[*boardpb.Floor]
-	parts       Index[*boardpb.RestorePart]
-	files       Index[*boardpb.File]
-	fileChanges Index[*boardpb.FileChange]
-	seen        Index[*boardpb.FileSeen]
-	members     Index[*boardpb.Member]
-	changes     eventLog
-	notes       eventLog
-	counts      []*boardpb.NamespaceCounts
-	statuses    publishedStatuses
-	current     *btree.Map[uint64, *orderBlock]
-	authors     *btree.Map[string, uint32]
+	indexes  [maxTables]any // an Index for each table of the list
+	citing   *btree.Set[string]
+	said     *btree.Set[string]
+	changes  eventLog
+	notes    eventLog
+	counts   []*boardpb.NamespaceCounts
+	statuses publishedStatuses
+	current  *btree.Map[uint64, *orderBlock]
+	authors  *btree.Map[string, uint32]
 }
 
 // Publish makes the View of the state now. Boards that no entry touched since the last
@@ -89,19 +64,13 @@ func (s *State) Publish(last *View) *View {
 }
 
 func (b *board) publish(at uint64) *published {
-	b.uncounted = nil
+	b.unpublished.each(func(t anyTable) { t.publish(b) })
+	b.unpublished, b.uncounted = 0, nil
 	return &published{
 		name: b.name, at: at, head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
-		entries: b.entries.publish(), leases: b.leases.publish(), loops: b.loops.publish(),
-		kept: b.kept.publish(), windows: b.windows.publish(), conflicts: b.conflicts.publish(), rates: b.rates.publish(), marks: b.marks.publish(),
-		readers: b.readers.publish(), pairs: b.pairs.publish(),
-		phases: b.phases.publish(), phaseData: b.phaseData.publish(), disputes: b.disputes.publish(),
-		usage: b.usage.publish(), floors: b.floors.publish(), audit: b.audit.publish(), pastPhases: b.pastPhases.publish(),
-		executions: b.executions.publish(), waits: b.waits.publish(), parts: b.parts.publish(),
-		files: b.files.publish(), fileChanges: b.fileChanges.publish(), seen: b.seen.publish(), members: b.members.publish(),
-		changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
-		authors: b.authors.index.Copy(), citing: b.citations(), messages: b.messages.publish(), said: b.talk(),
-		watermarks: b.watermarks.publish(), statuses: b.statuses.publish(),
+		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
+		authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
+		statuses: b.statuses.publish(),
 	}
 }
 
@@ -212,7 +181,7 @@ func (b *Board) Counts() []*boardpb.NamespaceCounts { return b.counts }
 
 // Key returns the versions of a key, or nil if it has no record.
 func (b *Board) Key(key string) *Key {
-	k, _ := b.entries.get(key, b.at)
+	k, _ := entryTable.in(b.published).get(key, b.at)
 	if b.past != nil {
 		k = b.past.key(k)
 	}
@@ -238,13 +207,13 @@ func (b *Board) Keys(from string, each func(key string, k *Key) bool) {
 	if b.past != nil {
 		each = b.past.keys(each)
 	}
-	b.entries.ascend(from, b.at, each)
+	entryTable.in(b.published).ascend(from, b.at, each)
 }
 
 // Lease returns a lease record, or nil; Leases walks those of keys, in their order. The lock
 // of a phase is the lease of its PhaseKey.
 func (b *Board) Lease(key string) *boardpb.Lease {
-	rec, _ := b.leases.get(key, b.at)
+	rec, _ := leaseTable.in(b.published).get(key, b.at)
 	if b.past != nil {
 		return b.past.lease(rec)
 	}
@@ -263,7 +232,7 @@ func (b *Board) LeasesAndLocks(from string, each func(key string, l *boardpb.Lea
 	if b.past != nil {
 		b.past.miss(b.past.forgotten)
 	}
-	b.leases.ascend(from, b.at, func(key string, rec *leaseRecord) bool {
+	leaseTable.in(b.published).ascend(from, b.at, func(key string, rec *leaseRecord) bool {
 		l := rec.now
 		if b.past != nil {
 			l = b.past.lease(rec)
@@ -274,17 +243,19 @@ func (b *Board) LeasesAndLocks(from string, each func(key string, l *boardpb.Lea
 
 // Loop returns a loop, or nil; Loops walks them.
 func (b *Board) Loop(id string) *boardpb.Loop {
-	l, _ := b.loops.get(id, b.at)
+	l, _ := loopTable.in(b.published).get(id, b.at)
 	return l
 }
 
 // ConflictCount is who met conflicts on a key, or nil.
 func (b *Board) ConflictCount(key string) *boardpb.ConflictCount {
-	c, _ := b.conflicts.get(key, b.at)
+	c, _ := conflictTable.in(b.published).get(key, b.at)
 	return c
 }
 
-func (b *Board) Loops(each func(id string, l *boardpb.Loop) bool) { b.loops.ascend("", b.at, each) }
+func (b *Board) Loops(each func(id string, l *boardpb.Loop) bool) {
+	loopTable.in(b.published).ascend("", b.at, each)
+}
 
 // Closed tells whether the board takes no more writes.
 func (b *Board) Closed() bool { return b.head.closedRev > 0 }

@@ -10,6 +10,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var waitTable = new(plainTable[*boardpb.Wait]) // constant: by number
+
 // A claim that waits is a record of the board, in the order in which waits began, so it outlives
 // a leader and the connection it came on (SPEC LS-16).
 
@@ -112,21 +114,21 @@ func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
 }
 
 func (x *Txn) commitWaits(at uint64) {
-	for i := range x.waits.list {
-		ch := &x.waits.list[i]
-		if old, ok := x.b.waits.get(ch.key); ok {
+	for i := range waitTable.staged(x).list {
+		ch := &waitTable.staged(x).list[i]
+		if old, ok := waitTable.on(x.b).get(ch.key); ok {
 			x.s.followWait(x.b, old, false)
 		}
 		if !ch.drop {
 			x.s.followWait(x.b, ch.v, true)
 		}
 	}
-	commitPlain(x, at, &x.waits, &x.b.waits, (*encoder).wait)
+	commitPlain(x, at, waitTable, (*encoder).wait)
 }
 
 // Wait returns a wait by its number, or nil.
 func (x *Txn) Wait(number uint64) *boardpb.Wait {
-	w, _ := lookup(&x.waits, &x.b.waits, numberKey(number))
+	w, _ := lookup(x, waitTable, numberKey(number))
 	return w
 }
 
@@ -142,35 +144,35 @@ func (x *Txn) WaitByID(id string) *boardpb.Wait {
 // PutWait adds a wait behind all others; one command adds one at most.
 func (x *Txn) PutWait(w *boardpb.Wait) {
 	w.Number = 1
-	if _, last, ok := x.b.waits.index.Max(); ok {
+	if _, last, ok := waitTable.on(x.b).index.Max(); ok {
 		w.Number = last.newest().Number + 1
 	}
-	x.waits.put(numberKey(w.Number), w, false)
+	waitTable.put(x, numberKey(w.Number), w, false)
 }
 
 // EndWait forgets a wait; what it came to is told to whoever holds its call.
 func (x *Txn) EndWait(w *boardpb.Wait, r *boardpb.Result) {
-	x.waits.put(numberKey(w.Number), nil, true)
+	waitTable.put(x, numberKey(w.Number), nil, true)
 	x.served = append(x.served, Served{x.b.name, waitID(w), r})
 }
 
 // WaitCount is how many claims wait on the board, and how many of a loop.
 func (x *Txn) WaitCount(loop string) (board, own int) {
-	return x.b.waits.len(), len(x.b.wanted.loops[loop])
+	return waitTable.on(x.b).len(), len(x.b.wanted.loops[loop])
 }
 
 // WaitsOf lists the waits of a loop; with "" all of the board.
 func (x *Txn) WaitsOf(loop string) (out []*boardpb.Wait) {
 	if loop == "" {
-		x.b.waits.index.Scan(func(number string, _ *Record[*boardpb.Wait]) bool {
-			if w, there := lookup(&x.waits, &x.b.waits, number); there {
+		waitTable.on(x.b).index.Scan(func(number string, _ *Record[*boardpb.Wait]) bool {
+			if w, there := lookup(x, waitTable, number); there {
 				out = append(out, w)
 			}
 			return true
 		})
-		for i := range x.waits.list {
-			ch := &x.waits.list[i]
-			if _, old := x.b.waits.get(ch.key); !old && !ch.drop {
+		for i := range waitTable.staged(x).list {
+			ch := &waitTable.staged(x).list[i]
+			if _, old := waitTable.on(x.b).get(ch.key); !old && !ch.drop {
 				out = append(out, ch.v)
 			}
 		}
@@ -197,7 +199,7 @@ func (x *Txn) Waiting(key string, each func(w *boardpb.Wait) bool) {
 		return true
 	})
 	call := func(number string) bool {
-		w, _ := lookup(&x.waits, &x.b.waits, number)
+		w, _ := lookup(x, waitTable, number)
 		return w == nil || each(w)
 	}
 	going := true
@@ -218,7 +220,7 @@ func (x *Txn) Waiting(key string, each func(w *boardpb.Wait) bool) {
 // Stirs tells whether this Txn changed what may be news to every loop that waits, or to those that
 // watch more than files.
 func (x *Txn) Stirs() (news, more bool) {
-	news = len(x.files.list)+len(x.members.list) > 0 || x.head.closedRev != x.b.head.closedRev
+	news = len(fileTable.staged(x).list)+len(memberTable.staged(x).list) > 0 || x.head.closedRev != x.b.head.closedRev
 	return news, len(x.events) > 0 && len(x.b.wanted.watched) > 0
 }
 
@@ -226,17 +228,17 @@ func (x *Txn) Stirs() (news, more bool) {
 // a member did, or an item is no longer put off. To look who is costs as much as there are loops, and
 // most commands only renew one.
 func (x *Txn) ChangesWork() bool {
-	if len(x.waits.list)+len(x.members.list) > 0 {
+	if len(waitTable.staged(x).list)+len(memberTable.staged(x).list) > 0 {
 		return true
 	}
-	for i := range x.loops.list {
-		ch := &x.loops.list[i]
-		if old, _ := x.b.loops.get(ch.key); old.GetState() != ch.v.GetState() {
+	for i := range loopTable.staged(x).list {
+		ch := &loopTable.staged(x).list[i]
+		if old, _ := loopTable.on(x.b).get(ch.key); old.GetState() != ch.v.GetState() {
 			return true
 		}
 	}
-	for i := range x.leases.list {
-		if isDelayed(x.b.lease(x.leases.list[i].key)) {
+	for i := range leaseTable.staged(x).list {
+		if isDelayed(x.b.lease(leaseTable.staged(x).list[i].key)) {
 			return true
 		}
 	}
@@ -245,13 +247,13 @@ func (x *Txn) ChangesWork() bool {
 
 // NewsAwaited tells whether a loop waits for news, or did before this Txn.
 func (x *Txn) NewsAwaited() bool {
-	return x.b.wanted.news.Len() > 0 || slices.ContainsFunc(x.waits.list, func(ch stagedChange[*boardpb.Wait]) bool { return ch.v.GetFiles() != nil })
+	return x.b.wanted.news.Len() > 0 || slices.ContainsFunc(waitTable.staged(x).list, func(ch stagedChange[*boardpb.Wait]) bool { return ch.v.GetFiles() != nil })
 }
 
 // WaitForNews lists the waits of loops for news, in the order in which they began.
 func (x *Txn) WaitForNews() (out []*boardpb.Wait) {
 	x.b.wanted.news.Scan(func(number string) bool {
-		if w, there := lookup(&x.waits, &x.b.waits, number); there {
+		if w, there := lookup(x, waitTable, number); there {
 			out = append(out, w)
 		}
 		return true
@@ -265,8 +267,8 @@ func (x *Txn) Delayed() bool {
 	for _, c := range x.b.counts {
 		n += int(c.Delayed)
 	}
-	for i := range x.leases.list {
-		ch := &x.leases.list[i]
+	for i := range leaseTable.staged(x).list {
+		ch := &leaseTable.staged(x).list[i]
 		if isDelayed(x.b.lease(ch.key)) {
 			n--
 		}
@@ -280,12 +282,12 @@ func (x *Txn) Delayed() bool {
 // ChangedLeases lists the keys whose leases this Txn has changed so far, in the order in which
 // it did.
 func (x *Txn) ChangedLeases() []string {
-	if x.b.waits.len() == 0 {
+	if waitTable.on(x.b).len() == 0 {
 		return nil // nobody asks
 	}
-	keys := make([]string, len(x.leases.list))
-	for i := range x.leases.list {
-		keys[i] = x.leases.list[i].key
+	keys := make([]string, len(leaseTable.staged(x).list))
+	for i := range leaseTable.staged(x).list {
+		keys[i] = leaseTable.staged(x).list[i].key
 	}
 	return keys
 }
@@ -307,7 +309,7 @@ func (s *State) TakeServed() []Served {
 
 // Waits calls each for the claims that wait, in the order in which they will be served.
 func (b *Board) Waits(each func(w *boardpb.Wait) bool) {
-	b.waits.ascend("", b.at, func(_ string, w *boardpb.Wait) bool { return each(w) })
+	waitTable.in(b.published).ascend("", b.at, func(_ string, w *boardpb.Wait) bool { return each(w) })
 }
 
 func (e *encoder) wait(board string, v *boardpb.Wait) Sum {

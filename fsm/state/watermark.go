@@ -6,6 +6,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+var watermarkTable = new(plainTable[*boardpb.Watermark]) // constant: by participant and conversation
+
+func keyOfWatermark(v *boardpb.Watermark) string { return watermarkKey(v.Principal, v.Desk, v.Thread) }
+
 // Limits of what is kept of one participant (SPEC TR-23).
 const (
 	MaxConversations = 64
@@ -22,28 +26,28 @@ func watermarkKey(principal, desk string, thread uint64) string {
 
 // Watermark is up to where a participant was shown a conversation, or nil.
 func (x *Txn) Watermark(principal, desk string, thread uint64) *boardpb.Watermark {
-	w, _ := lookup(&x.watermarks, &x.b.watermarks, watermarkKey(principal, desk, thread))
+	w, _ := lookup(x, watermarkTable, watermarkKey(principal, desk, thread))
 	return w
 }
 
 // PutWatermark keeps a watermark; DropWatermark forgets one that there is.
 func (x *Txn) PutWatermark(w *boardpb.Watermark) {
 	key := watermarkKey(w.Principal, w.Desk, w.Thread)
-	if _, known := lookup(&x.watermarks, &x.b.watermarks, key); !known {
+	if _, known := lookup(x, watermarkTable, key); !known {
 		x.head.liveBytes += WatermarkBytes
 	}
-	x.watermarks.put(key, w, false)
+	watermarkTable.put(x, key, w, false)
 }
 
 func (x *Txn) DropWatermark(w *boardpb.Watermark) {
 	x.head.liveBytes -= WatermarkBytes
-	x.watermarks.put(watermarkKey(w.Principal, w.Desk, w.Thread), nil, true)
+	watermarkTable.put(x, watermarkKey(w.Principal, w.Desk, w.Thread), nil, true)
 }
 
 // Watermarks are those that a participant had before this Txn, by desk and thread.
 func (x *Txn) Watermarks(principal string) (all []*boardpb.Watermark) {
 	from := principal + "\x00"
-	x.b.watermarks.index.Ascend(from, func(key string, r *Record[*boardpb.Watermark]) bool {
+	watermarkTable.on(x.b).index.Ascend(from, func(key string, r *Record[*boardpb.Watermark]) bool {
 		if !strings.HasPrefix(key, from) {
 			return false
 		}
@@ -56,7 +60,7 @@ func (x *Txn) Watermarks(principal string) (all []*boardpb.Watermark) {
 // Watermarks are those of a participant, by desk and thread.
 func (b *Board) Watermarks(principal string) (all []*boardpb.Watermark) {
 	from := principal + "\x00"
-	b.watermarks.ascend(from, b.at, func(key string, w *boardpb.Watermark) bool {
+	watermarkTable.in(b.published).ascend(from, b.at, func(key string, w *boardpb.Watermark) bool {
 		if !strings.HasPrefix(key, from) {
 			return false
 		}

@@ -12,6 +12,9 @@ import (
 	"raftboard/jepsen/planted"
 )
 
+var keptTable = new(plainTable[*boardpb.Kept]) // constant: answers to idempotency keys
+var windowTable = new(plainTable[*window])     // constant: answers by loop; a Txn stages them in its answers
+
 // window is what a loop was answered, by seq: at most as many as it may have in flight. Within an entry
 // it is changed in its place, since nobody was shown it yet.
 type window struct{ answers []answer }
@@ -83,6 +86,11 @@ type answered struct {
 	all      bool // all go
 }
 
+func (x *Txn) stageAnswer(a answered) {
+	x.answers = append(x.answers, a)
+	x.changed |= 1 << windowTable.position
+}
+
 // Answer returns what a loop was answered to a seq, or nil.
 func (x *Txn) Answer(loop string, seq uint64) *boardpb.Kept {
 	if !hasWindow(loop) {
@@ -97,7 +105,7 @@ func (x *Txn) Answer(loop string, seq uint64) *boardpb.Kept {
 			return ch.kept
 		}
 	}
-	if w, _ := x.b.windows.get(loop); w != nil {
+	if w, _ := windowTable.on(x.b).get(loop); w != nil {
 		if i, found := w.find(seq); found {
 			return w.answers[i].kept()
 		}
@@ -114,13 +122,13 @@ func (x *Txn) PutAnswer(loop string, seq uint64, k *boardpb.Kept) {
 		x.PutKept(proto.CloneOf(k))
 		return
 	}
-	x.answers = append(x.answers, answered{loop: loop, seq: seq, kept: k})
+	x.stageAnswer(answered{loop: loop, seq: seq, kept: k})
 }
 
 // ForgetAnswers forgets what a loop was answered to the seqs from one on and below another.
 func (x *Txn) ForgetAnswers(loop string, from, below uint64) {
 	if hasWindow(loop) {
-		x.answers = append(x.answers, answered{loop: loop, seq: from, forgotTo: below})
+		x.stageAnswer(answered{loop: loop, seq: from, forgotTo: below})
 		return
 	}
 	for seq := from; seq < below; seq++ {
@@ -132,19 +140,19 @@ func (x *Txn) ForgetAnswers(loop string, from, below uint64) {
 
 // dropAnswers forgets all that a loop was answered.
 func (x *Txn) dropAnswers(loop string) {
-	all := func(of string) { x.answers = append(x.answers, answered{loop: of, all: true}) }
+	all := func(of string) { x.stageAnswer(answered{loop: of, all: true}) }
 	all(loop)
-	x.b.windows.index.Ascend(loop+"/", func(of string, _ *Record[*window]) bool {
+	windowTable.on(x.b).index.Ascend(loop+"/", func(of string, _ *Record[*window]) bool {
 		under := strings.HasPrefix(of, loop+"/")
 		if under {
 			all(of)
 		}
 		return under
 	})
-	x.b.kept.index.Ascend(loop+"/", func(id string, _ *Record[*boardpb.Kept]) bool {
+	keptTable.on(x.b).index.Ascend(loop+"/", func(id string, _ *Record[*boardpb.Kept]) bool {
 		under := strings.HasPrefix(id, loop+"/")
 		if under {
-			x.kept.put(id, nil, true)
+			keptTable.put(x, id, nil, true)
 		}
 		return under
 	})
@@ -164,15 +172,15 @@ func (x *Txn) commitAnswers(at uint64) {
 		}
 		x.account(x.b.window(at, ch.loop).put(answer{ch.seq, text, sum}), sum)
 	}
-	for i := range x.loops.list {
-		if ch := &x.loops.list[i]; ch.drop {
-			x.b.windows.drop(at, ch.key)
+	for i := range loopTable.staged(x).list {
+		if ch := &loopTable.staged(x).list[i]; ch.drop {
+			windowTable.on(x.b).drop(at, ch.key)
 		}
 	}
 }
 
 func (x *Txn) commitForgotten(at uint64, ch *answered) {
-	w, _ := x.b.windows.get(ch.loop)
+	w, _ := windowTable.on(x.b).get(ch.loop)
 	if w == nil {
 		return
 	}
@@ -194,33 +202,38 @@ func (x *Txn) commitForgotten(at uint64, ch *answered) {
 // window is that of a loop, to be changed: what a View may hold is copied.
 func (b *board) window(at uint64, loop string) *window {
 	next := &window{}
-	if r := b.windows.record(loop); r != nil {
+	if r := windowTable.on(b).record(loop); r != nil {
 		newest := r.head.Load()
 		if newest.at == at {
 			return newest.value
 		}
 		next.answers = append(make([]answer, 0, len(newest.value.answers)+4), newest.value.answers...)
 	}
-	b.windows.put(at, loop, next, Sum{})
+	windowTable.on(b).put(at, loop, next, Sum{})
 	return next
 }
 
 // loadKept takes a remembered answer from a snapshot.
-func (b *board) loadKept(e *encoder, k *boardpb.Kept) Sum {
+func loadKept(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	e, k := &s.enc, r.GetKept()
 	sum := e.kept(b.name, k)
 	if loop, seq, ok := answerOf(k.Id); ok {
 		b.window(0, loop).put(answer{seq, e.record(), sum})
 		return sum
 	}
-	b.kept.put(0, k.Id, k, sum)
+	keptTable.on(b).put(0, k.Id, k, sum)
 	b.idem.follow(k, +1)
 	return sum
 }
 
-// exportKept calls each for the remembered answers: those of loops, then those of idempotency keys.
-func (p *published) exportKept(err *error, each func(k *boardpb.Kept) bool) {
-	walk(p.windows, p.at, err, func(w *window) bool {
-		return !slices.ContainsFunc(w.answers, func(a answer) bool { return !each(a.kept()) })
+func exportWindows(p *published, put putRecord) bool {
+	return windowTable.all(p, func(w *window) bool {
+		return !slices.ContainsFunc(w.answers, func(a answer) bool { return !put.kept(a.kept()) })
 	})
-	walk(p.kept, p.at, err, each)
+}
+
+func exportKept(p *published, put putRecord) bool { return keptTable.all(p, put.kept) }
+
+func (put putRecord) kept(k *boardpb.Kept) bool {
+	return planted.Bug("M6") || put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Kept{Kept: k}})
 }

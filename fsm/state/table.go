@@ -1,0 +1,130 @@
+package state
+
+import (
+	"math/bits"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// tableSet has one bit for each table, by its position in the list.
+type tableSet uint32
+
+const maxTables = 32
+
+// each visits the tables of the set in the order of the list.
+func (s tableSet) each(visit func(anyTable)) {
+	for ; s != 0; s &= s - 1 {
+		visit(tables[bits.TrailingZeros32(uint32(s))])
+	}
+}
+
+// table names one kind of record. A board stores values of type V, and a Txn stages values of type S.
+// The list of tables fills in the descriptor: Go does not let a variable's initializer mention
+// functions that use the variable.
+type table[V, S any] struct{ descriptor }
+
+// plainTable stores what was staged.
+type plainTable[V any] = table[V, V]
+
+// descriptor says how a table takes part in commits, snapshots and forks.
+type descriptor struct {
+	position int
+	fields   []protoreflect.Name // the arms of SnapshotRecord that load takes
+	commit   func(x *Txn, at uint64)
+	export   func(p *published, put putRecord) bool
+	load     func(s *State, b *board, r *boardpb.SnapshotRecord) Sum
+	fork     func(f *forking) // nil: a fork starts with this table empty
+}
+
+// putRecord takes one record of an export, and tells whether to go on.
+type putRecord func(*boardpb.SnapshotRecord) bool
+
+// anyTable is a table for the code that walks the list.
+type anyTable interface {
+	describe() *descriptor
+	create(s *State) (records any)
+	newStaged() interface{ reset() }
+	publish(b *board)
+}
+
+func (t *table[V, S]) describe() *descriptor           { return &t.descriptor }
+func (t *table[V, S]) create(s *State) any             { return newTable[V](&s.garbage) }
+func (t *table[V, S]) newStaged() interface{ reset() } { return new(staged[S]) }
+func (t *table[V, S]) publish(b *board)                { b.indexes[t.position] = t.on(b).publish() }
+
+// on returns the committed records of a board, staged the changes of a Txn, and in what a View shows.
+func (t *table[V, S]) on(b *board) *Table[V]    { return b.tables[t.position].(*Table[V]) }
+func (t *table[V, S]) staged(x *Txn) *staged[S] { return x.staged[t.position].(*staged[S]) }
+func (t *table[V, S]) in(p *published) Index[V] {
+	index, _ := p.indexes[t.position].(Index[V]) // the implicit default board has none
+	return index
+}
+
+// put stages a value, or with drop the end of a record.
+func (t *table[V, S]) put(x *Txn, key string, v S, drop bool) {
+	x.changed |= 1 << t.position
+	t.staged(x).put(key, v, drop)
+}
+
+// all tells whether each accepts every value that a View shows, and stops at the first that it does not.
+func (t *table[V, S]) all(p *published, each func(V) bool) bool {
+	ok := true
+	t.in(p).ascend("", p.at, func(_ string, v V) bool { ok = each(v); return ok })
+	return ok
+}
+
+// custom describes a table whose values are not single snapshot records.
+func (t *table[V, S]) custom(d descriptor, fields ...protoreflect.Name) anyTable {
+	t.descriptor, t.fields = d, fields
+	return t
+}
+
+// plain describes a table with one snapshot record for each key. The functions that d sets take the
+// place of the usual ones, for example to keep a derived index.
+func plain[V proto.Message](t *plainTable[V], field protoreflect.Name, key func(V) string, hash func(*encoder, string, V) Sum, d descriptor) anyTable {
+	arm := recordArms.Fields().ByName(field)
+	if d.commit == nil {
+		d.commit = func(x *Txn, at uint64) { commitPlain(x, at, t, hash) }
+	}
+	if d.load == nil {
+		d.load = func(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+			v := r.ProtoReflect().Get(arm).Message().Interface().(V)
+			sum := hash(&s.enc, b.name, v)
+			t.on(b).put(0, key(v), v, sum)
+			return sum
+		}
+	}
+	d.export = func(p *published, put putRecord) bool {
+		return t.all(p, func(v V) bool { return put(recordOf(arm, v)) })
+	}
+	return t.custom(d, field)
+}
+
+// constant: the kinds of snapshot record.
+var recordArms = new(boardpb.SnapshotRecord).ProtoReflect().Descriptor().Oneofs().ByName("record")
+
+func recordOf(arm protoreflect.FieldDescriptor, v proto.Message) *boardpb.SnapshotRecord {
+	r := new(boardpb.SnapshotRecord)
+	r.ProtoReflect().Set(arm, protoreflect.ValueOfMessage(v.ProtoReflect()))
+	return r
+}
+
+func byNumber[V any](number func(V) uint64) func(V) string {
+	return func(v V) string { return numberKey(number(v)) }
+}
+
+// listTables gives each table its position, and indexes the tables by the records that they load.
+func listTables(list ...anyTable) ([]anyTable, map[protoreflect.FieldDescriptor]*descriptor) {
+	byArm := map[protoreflect.FieldDescriptor]*descriptor{}
+	for i, t := range list {
+		d := t.describe()
+		d.position = i
+		for _, field := range d.fields {
+			byArm[recordArms.Fields().ByName(field)] = d
+		}
+	}
+	return list, byArm
+}

@@ -1,0 +1,34 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+// constant: the one list of tables, which commit, discard, publish, export, load and fork walk.
+// Its order is that of the records in a snapshot, so a new table goes at the end.
+var tables, tableByArm = listTables(
+	entryTable.custom(descriptor{commit: (*Txn).commitKeys, export: exportKeys, fork: (*forking).keys}), // the Loader gathers a key's versions itself
+	leaseTable.custom(descriptor{commit: (*Txn).commitLeases, export: exportLeases, load: loadLease, fork: (*forking).leases}, "lease"),
+	plain(loopTable, "loop", nil, nil, descriptor{commit: (*Txn).commitLoops, load: loadLoop}),
+	windowTable.custom(descriptor{commit: (*Txn).commitAnswers, export: exportWindows}),
+	keptTable.custom(descriptor{commit: (*Txn).commitKept, export: exportKept, load: loadKept}, "kept"),
+	plain(conflictTable, "conflict", (*boardpb.ConflictCount).GetKey, (*encoder).conflict, descriptor{}),
+	plain(rateTable, "note_rate", (*boardpb.NoteRate).GetPrincipal, (*encoder).noteRate, descriptor{}),
+	plain(markTable, "invalidation", (*boardpb.Invalidation).GetRef, (*encoder).invalidation, descriptor{commit: (*Txn).commitMarks, fork: (*forking).marks}),
+	plain(floorTable, "floor", (*boardpb.Floor).GetKey, (*encoder).floor, descriptor{}),
+	plain(partTable, "restore_part", nil, nil, descriptor{commit: (*Txn).commitParts, load: loadPart}),
+	plain(readerTable, "readers", (*boardpb.Readers).GetRef, (*encoder).readers, descriptor{}),
+	plain(pairTable, "read_pair", keyOfPair, (*encoder).readPair, descriptor{}),
+	plain(usageTable, "usage", (*boardpb.Usage).GetPattern, (*encoder).usage, descriptor{}),
+	plain(waitTable, "wait", nil, nil, descriptor{commit: (*Txn).commitWaits, load: loadWait}),
+	phaseTable.custom(descriptor{commit: (*Txn).commitPhases, export: exportPhases, load: loadPhase, fork: (*forking).phases}, "phase", "phase_state"),
+	phaseDataTable.custom(descriptor{commit: (*Txn).commitPhaseData, export: exportPhaseData, load: loadPhaseData, fork: (*forking).phaseData}, "phase_data"),
+	plain(disputeTable, "phase_conflict", keyOfDispute, (*encoder).phaseConflict, descriptor{fork: (*forking).disputes}),
+	plain(executionTable, "execution", byNumber((*boardpb.Execution).GetRev), (*encoder).execution, descriptor{fork: (*forking).executions}),
+	plain(pastPhaseTable, "past_phase", keyOfPastPhase, (*encoder).pastPhase, descriptor{fork: (*forking).pastPhases}),
+	plain(auditTable, "audit", byNumber((*boardpb.AuditRecord).GetNumber), (*encoder).audit, descriptor{}),
+	plain(messageTable, "posted", nil, nil, descriptor{commit: (*Txn).commitMessages, load: loadMessage, fork: (*forking).messages}),
+	plain(watermarkTable, "watermark", keyOfWatermark, (*encoder).watermark, descriptor{}),
+	plain(fileTable, "file", byNumber((*boardpb.File).GetNumber), (*encoder).file, descriptor{commit: (*Txn).commitFiles, fork: (*forking).files}),
+	plain(fileChangeTable, "file_change", byNumber((*boardpb.FileChange).GetNumber), (*encoder).fileChange, descriptor{fork: (*forking).fileChanges}),
+	plain(seenTable, "file_seen", (*boardpb.FileSeen).GetLoop, (*encoder).fileSeen, descriptor{}),
+	plain(memberTable, "member", (*boardpb.Member).GetName, (*encoder).member, descriptor{}),
+)
