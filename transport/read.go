@@ -155,7 +155,7 @@ func readsExecutions(request *wirepb.ReadRequest) bool {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump,
 		*wirepb.ReadRequest_Events, *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts,
 		*wirepb.ReadRequest_Project, *wirepb.ReadRequest_Threads, *wirepb.ReadRequest_Standings, *wirepb.ReadRequest_Directory, *wirepb.ReadRequest_Bids,
-		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks:
+		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks, *wirepb.ReadRequest_Citation:
 		return true
 	}
 	return false

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/nextstep"
 )
 
 func (a *app) boardSnapshotCommand() *cobra.Command {
@@ -41,7 +42,9 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 }
 
 // replayHint is for a name that is taken.
-func replayHint(path string) string { return "; raftboard board replay " + path + " shows what it is" }
+func replayHint(path string) string {
+	return "; raftboard board replay " + nextstep.Quote(path) + " shows what it is"
+}
 
 // exportOf is a board as the content of a file. Its check replays the export and fills in head.
 func exportOf(ctx context.Context, b *client.Board, head *client.Exported) userfile.Content {
@@ -87,7 +90,7 @@ func (a *app) closeBoard(ctx context.Context, c *conn, name, path string) error 
 	if toFile {
 		a.warn("warning: %s is a copy from just before the close, and may lack the last writes", path)
 	}
-	a.warn("nothing was deleted; to finish: raftboard board close %s --to NEW_FILE --yes", name)
+	a.suggest("nothing was deleted; to finish: raftboard board close %s --to NEW_FILE --yes", name)
 	return err
 }
 

@@ -110,7 +110,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			return err
 		}
 	}
-	for _, q := range f.queries(pattern, me) {
+	for _, q := range f.queries(asPattern(pattern), me) {
 		for q.After = ""; !more; {
 			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
 			answer, read, err := b.Leases(ctx, q, a.reading())
@@ -132,6 +132,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			}
 		}
 	}
+	defer a.sayRev(rev)
 	view.SetList(jsonform.Claims(rev, rows, more), "claims")
 	if f.watch && !a.out.Machine() && a.stdoutTerminal {
 		fmt.Fprint(a.stdout, "\x1b[H\x1b[2J") // a screen of its own each second

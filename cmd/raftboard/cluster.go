@@ -182,7 +182,7 @@ func (a *app) stuckHolds(ctx context.Context) {
 	}
 	for i, row := range answer.GetLeases() {
 		if i == 5 {
-			a.warn("warning: more leases of board %s ran out: raftboard claims --reclaimable", a.g.board)
+			a.suggest("warning: more leases of board %s ran out: raftboard claims --reclaimable", a.g.board)
 			return
 		}
 		a.warn("warning: the lease of %s ran out and nobody has claimed it since (generation %d)",

@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -212,13 +210,4 @@ func (a *app) applyInLoop(ctx context.Context, cmd *boardpb.Command) (*boardpb.R
 	a.g.loop = ""
 	a.closeLoop(ctx, id)
 	return r, err
-}
-
-// loopHint helps a caller of a lease verb who names no loop.
-func (a *app) loopHint(err error, key string) error {
-	var e *exitcode.Refused
-	if a.g.loop == "" && errors.As(err, &e) && e.Result.GetCode() == boardpb.Code_CODE_NOT_HOLDER {
-		e.Result.Hint = "name the loop that holds it: --loop LOOP (raftboard claims " + key + " shows it)"
-	}
-	return err
 }

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -44,7 +45,7 @@ func (a *app) acceptShown(ctx context.Context, token string, now bool) error {
 		_, err := a.accept(ctx, token)
 		return err
 	}
-	a.warn("it is shown again until this is done: raftboard transcript accept %s", token)
+	a.suggest("it is shown again until this is done: raftboard transcript accept %s", nextstep.Quote(token))
 	return nil
 }
 
@@ -76,6 +77,7 @@ func (a *app) deltaCommand() *cobra.Command {
 					Msg: exitcode.EnumWord(why.String(), "REINITIALIZE_") + ": no delta can be given"}
 			}
 			view := saidView(got.GetRows(), got.GetText(), "nothing new was said")
+			defer a.sayRev(read.Rev)
 			view.SetList(jsonform.Delta(read.Rev, got), "messages")
 			if err := a.out.Print(view); err != nil {
 				return err

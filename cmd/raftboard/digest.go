@@ -75,7 +75,7 @@ func (a *app) planDigest(ctx context.Context, q *wirepb.PlanQuery) error {
 		}
 	}
 	if plan.GetRows() > 0 {
-		a.warn("raftboard transcript digest TEXT --from %d --through %d --hash %s%s", plan.GetFrom(), plan.GetThrough(), hash, conversationFlags(q.Desk, q.Thread))
+		a.suggest("raftboard transcript digest TEXT --from %d --through %d --hash %s%s", plan.GetFrom(), plan.GetThrough(), hash, conversationFlags(q.Desk, q.Thread))
 	}
 	return a.out.Print(view)
 }

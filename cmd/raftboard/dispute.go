@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -156,7 +157,7 @@ func (a *app) phaseSettleCommand() *cobra.Command {
 		run: func(ctx context.Context, args []string) error {
 			given := len(args) == 2 || value.file != ""
 			if op.KeepCurrent == given {
-				return exitcode.Usagef("raftboard phase settle "+args[0]+" --keep", "give either DATA or --keep")
+				return exitcode.Usagef("raftboard phase settle "+nextstep.Quote(args[0])+" --keep", "give either DATA or --keep")
 			}
 			if given {
 				data, err := value.read(a, args[1:])
@@ -175,6 +176,6 @@ func (a *app) phaseSettleCommand() *cobra.Command {
 
 func (a *app) warnForgottenConflicts(got *wirepb.ConflictsAnswer) {
 	if rev := got.GetForgottenRev(); rev > 0 {
-		a.warn("conflicts that were decided up to rev %d are no longer all kept; raftboard phase audit shows who decided them", rev)
+		a.suggest("conflicts that were decided up to rev %d are no longer all kept; raftboard phase audit shows who decided them", rev)
 	}
 }

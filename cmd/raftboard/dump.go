@@ -51,7 +51,7 @@ func (a *app) dumpCommand() *cobra.Command {
 func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
 	d := &dumper{a: a, f: f}
 	for after := ""; ; {
-		answer, read, err := b.Dump(ctx, f.namespace, 200, after, a.readingAt(f.atRev))
+		answer, read, err := b.Dump(ctx, asPattern(f.namespace), 200, after, a.readingAt(f.atRev))
 		if err != nil {
 			return refused(err)
 		}
@@ -72,6 +72,7 @@ func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
 			return err
 		}
 		if after = answer.GetNext(); after == "" {
+			defer a.sayRev(d.rev)
 			return d.end()
 		}
 	}

@@ -253,14 +253,3 @@ func statusLine(r *boardpb.Result) string {
 	text := r.File.Text
 	return text[strings.LastIndexByte(text, '\n')+1:]
 }
-
-// fileHint is hintOf for files.
-func fileHint(r *boardpb.Result, id string) string {
-	if r.GetOutcome() == boardpb.Outcome_OUTCOME_NOT_SEEN {
-		return "raftboard files view " + id + ", and write again with what you find, both with the same --loop (raftboard loop open)"
-	}
-	if r.GetCode() == boardpb.Code_CODE_NOT_FOUND {
-		return notFoundHint(r)
-	}
-	return ""
-}

@@ -53,6 +53,7 @@ type app struct {
 	stderrTerminal bool
 
 	g       globals
+	command *cobra.Command // the one that runs
 	in      *userfile.Reader
 	out     *render.Printer
 	conn    *conn // made by the first command that needs it
@@ -195,6 +196,7 @@ func (a *app) prepare(cmd *cobra.Command, args []string) error {
 	a.out = &render.Printer{Out: a.stdout, Form: form, Template: text, Terminal: a.stdoutTerminal, NoHeaders: g.noHeaders,
 		Color: g.color == "always" || g.color == "auto" && auto}
 	a.in, a.started = userfile.NewReader(cmd.Context(), a.stdin), true
+	a.command = cmd
 	return checkArguments(cmd, args)
 }
 

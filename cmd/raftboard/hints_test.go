@@ -15,6 +15,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
 )
 
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
@@ -33,7 +34,7 @@ func flagNames(root *cobra.Command) map[string]bool {
 func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 	known := flagNames(testApp().root())
 	seen := 0
-	for _, dir := range []string{".", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board"} {
+	for _, dir := range []string{".", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/nextstep"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)
@@ -74,7 +75,7 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 func TestHintsOfTheCommandLineNameNoFieldsOfTheProtocol(t *testing.T) {
 	field := regexp.MustCompile(`\b[a-z]+_[a-z_]+\b`)
 	answers := []*boardpb.Result{{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: "draft", Version: 3},
-		{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: "draft"}, {Outcome: boardpb.Outcome_OUTCOME_HELD, Key: "claims/a"},
+		{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: "draft"}, {Outcome: boardpb.Outcome_OUTCOME_HELD, Key: "claims/a", Holder: "ann"},
 		{Outcome: boardpb.Outcome_OUTCOME_DONE, Key: "claims/a"}}
 	for _, name := range []string{"if_version", "duration_ms", "ttl_ms", "retry_after_ms", "generation", "version_read", "value", "result",
 		"at_rev", "from_rev", "to_rev", "after_rev"} {
@@ -88,9 +89,9 @@ func TestHintsOfTheCommandLineNameNoFieldsOfTheProtocol(t *testing.T) {
 			&boardpb.Result{Code: code, Key: "claims/a", YourGeneration: 2, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN})
 	}
 	for _, r := range answers {
-		said := inWords(r)
-		if said.GetHint() == "" || field.MatchString(said.GetHint()) {
-			t.Errorf("%v %v: the hint is %q", r.GetCode(), r.GetOutcome(), said.GetHint())
+		said := nextstep.Of(nextstep.Call{Verb: "set"}, r).Shell()
+		if said == "" || field.MatchString(said) {
+			t.Errorf("%v %v: the hint is %q", r.GetCode(), r.GetOutcome(), said)
 		}
 	}
 }
@@ -107,7 +108,7 @@ func TestWhatWasNotFoundIsLookedForWhereItsKindIsListed(t *testing.T) {
 		"raftboard claims":     {Key: "lease:claims/a"},
 	} {
 		r.Code = boardpb.Code_CODE_NOT_FOUND
-		if got := inWords(r).GetHint(); !strings.Contains(got, want) {
+		if got := nextstep.Of(nextstep.Call{}, r).Shell(); !strings.Contains(got, want) {
 			t.Errorf("%v: the hint is %q, want %q", r, got, want)
 		}
 	}
@@ -116,7 +117,7 @@ func TestWhatWasNotFoundIsLookedForWhereItsKindIsListed(t *testing.T) {
 func TestAConflictThatIsNotAboutAKeyNamesNoVersionOfOne(t *testing.T) {
 	for _, field := range []string{board.FieldToken, board.FieldHook} {
 		r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: field, Hint: "try again"}
-		if got := inWords(r).GetHint(); strings.Contains(got, "--if-version") {
+		if got := nextstep.Of(nextstep.Call{}, r).Shell(); strings.Contains(got, "--if-version") {
 			t.Errorf("%s: the hint is %q", field, got)
 		}
 	}

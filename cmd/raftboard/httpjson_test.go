@@ -16,7 +16,7 @@ func TestHTTPAnswersWithTheJSONOfTheCommandLine(t *testing.T) {
 	url := regexp.MustCompile(`http://[\d.:]+`).FindString(node.says("HTTP is at"))
 	command := func(line string) string {
 		t.Helper()
-		out, errs, status := raftboard(t, dir, nil, append(strings.Split(line, " "), "-o", "json", "--endpoints", addr, "--timeout", "1m")...)
+		out, errs, status := raftboard(t, dir, []string{"RAFTBOARD_ENDPOINTS=" + addr}, append(strings.Split(line, " "), "-o", "json", "--timeout", "1m")...)
 		if status != 0 {
 			t.Fatalf("%s: exit status %d: %s", line, status, errs)
 		}

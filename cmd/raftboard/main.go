@@ -95,14 +95,18 @@ func (a *app) report(ctx context.Context, err error) error {
 	if ctx.Err() != nil && (exitcode.From(err) == exitcode.Unavailable || a.in.Interrupted()) { // nobody waited for the answer or the input
 		err = fmt.Errorf("interrupted: %w", context.Canceled)
 	}
+	step := a.advise(ctx, err)
 	line, hint := exitcode.Explain(err)
-	hint = a.onThisBoard(hint)
+	hint = a.withGlobalFlags(hint)
 	if line == "" {
 		return err
 	}
-	a.printRefusal(err)
+	a.printRefusal(err, step)
 	w := render.Document(a.stderr, a.stderrTerminal)
 	fmt.Fprintln(w, plain(line))
+	if data := conflictData(err); data != "" {
+		_, _ = fmt.Fprintln(w, "it now holds: "+data)
+	}
 	if hint != "" && !a.g.quiet {
 		fmt.Fprintln(w, "hint: "+hint)
 	}

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
-	testscript.Main(m, map[string]func(){"raftboard": func() { os.Exit(realMain()) }})
+	testscript.Main(m, map[string]func(){"raftboard": func() { os.Exit(recordedMain()) }})
 }
 
 func TestTranscripts(t *testing.T) {
@@ -38,14 +39,15 @@ func TestTranscripts(t *testing.T) {
 		Deadline:            time.Now().Add(5 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
+			env.Setenv(runsVariable, os.Getenv(runsVariable))
 			env.Setenv("TMPDIR", env.WorkDir)
 			repo, err := filepath.Abs("../..")
 			env.Setenv("REPO", repo)
 			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"dev": cmdDev, "exits": cmdExits, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "stop": cmdStop,
-			"samebytes": cmdSameBytes, "unescape": cmdUnescape,
+			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "stop": cmdStop,
+			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape,
 			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript,
 		},
 	})
@@ -195,6 +197,19 @@ func cmdUntil(ts *testscript.TestScript, _ bool, args []string) {
 		}
 	}
 	ts.Fatalf("it never says %s", args[0])
+}
+
+// cmdHTTPGet wants a 200 from a node that is addressed by a host name: httpget ADDR/PATH HOST.
+func cmdHTTPGet(ts *testscript.TestScript, _ bool, args []string) {
+	request, err := http.NewRequest(http.MethodGet, "http://"+args[0], nil)
+	ts.Check(err)
+	request.Host, request.Close = args[1], true
+	answer, err := http.DefaultClient.Do(request)
+	ts.Check(err)
+	ts.Check(answer.Body.Close())
+	if answer.StatusCode != http.StatusOK {
+		ts.Fatalf("%s", answer.Status)
+	}
 }
 
 // cmdSameBytes compares the last stdout with a file, byte for byte: samebytes FILE.

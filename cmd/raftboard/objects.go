@@ -12,13 +12,13 @@ import (
 )
 
 // printRefusal writes a refusal to stdout for programs; people read it on stderr.
-func (a *app) printRefusal(err error) {
+func (a *app) printRefusal(err error, step string) {
 	var e *exitcode.Refused
 	if !errors.As(err, &e) || !a.out.Machine() || a.out.Form == render.FormName {
 		return
 	}
-	e.Result.Hint = a.onThisBoard(e.Result.GetHint())
-	o := render.From(jsonform.Result(e.Result))
+	e.Result.Hint = a.withGlobalFlags(e.Result.GetHint())
+	o := append(render.From(jsonform.Result(e.Result)), render.Obj("next_step", step)...)
 	if perr := a.out.Print(render.View{Object: o}); perr != nil {
 		a.warn("%v", perr)
 	}

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -236,10 +237,9 @@ func (a *app) phaseReadCommand() *cobra.Command {
 				return refused(err)
 			}
 			if got.GetNotReady() {
-				return &exitcode.Refused{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: "phase:" + args[0],
-					Message: fmt.Sprintf("phase %s is %s, by %s", args[0], jsonform.PhaseStatus(got.GetPhase()), got.GetPhase().GetOwner()),
-					Hint:    "wait for it: raftboard phase read " + args[0] + " --wait 60s"}}
+				return refusedByNode(nextstep.HiddenPhase(got.GetPhase()))
 			}
+			defer a.sayRev(read.Rev)
 			if raw {
 				return a.raw(got.GetData().GetData(), false)
 			}
@@ -294,6 +294,7 @@ func (a *app) phaseListCommand() *cobra.Command {
 					break
 				}
 			}
+			defer a.sayRev(rev)
 			view.SetList(jsonform.Phases(rev, rows), "phases")
 			return a.out.Print(view)
 		}})

@@ -161,5 +161,5 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 
 func notLeased(ns *boardpb.Namespace) error {
 	return refusal(boardpb.Code_CODE_WRONG_MODE, fmt.Sprintf("namespace %s is %s: work is posted in leased ones", ns.GetPattern(), jsonform.ModeWord(ns.GetMode())),
-		"raftboard set or append writes here; raftboard schema shows the leased namespaces")
+		"use set or append here; raftboard schema shows the leased namespaces")
 }

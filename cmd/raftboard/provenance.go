@@ -42,7 +42,7 @@ func (a *app) invalidateCommand() *cobra.Command {
 			if err := a.printResult(r, fmt.Sprintf("invalidated %s  rev %d", ref, r.GetRev())); err != nil {
 				return err
 			}
-			a.warn("who has read it: raftboard who-read %s", ref)
+			a.suggest("who has read it: raftboard who-read %s", ref)
 			return a.sayFirstReason(ctx, ref, reason)
 		}})
 	c.Flags().StringVar(&reason, "reason", "", "why, for whoever rests on it")
@@ -179,7 +179,7 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 		a.warn("more rows: --after %d", t.GetNext())
 	}
 	if t.GetTruncated() {
-		a.warn("more is connected with it than is looked through: trace the last rows to go on; raftboard dump -o json has each entry's citations")
+		a.suggest("more is connected with it than is looked through: trace the last rows to go on; raftboard dump -o json has each entry's citations")
 	}
 	return a.out.Print(view)
 }
@@ -214,9 +214,9 @@ func (a *app) whyCommand() *cobra.Command {
 				if r.GetEndsInMs() > 0 {
 					ends = render.Duration(r.GetEndsInMs())
 				}
-				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, r.GetCommand())
+				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.withGlobalFlags(r.GetCommand()))
 			}
-			view.SetList(jsonform.Why(read.Rev, args[0], answer), "rows")
+			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.withGlobalFlags), "rows")
 			return a.out.Print(view)
 		}})
 	c.ValidArgsFunction = a.completeKeys

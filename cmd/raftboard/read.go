@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -30,7 +31,9 @@ type getFlags struct {
 
 func (a *app) getCommand() *cobra.Command {
 	var f getFlags
-	c := leaf(verb{use: "get KEY[@VERSION]…", short: "Read the newest version of keys, or the one that is named",
+	c := leaf(verb{use: "get KEY[@VERSION]|PATTERN…", short: "Read the newest version of keys, or the one that is named",
+		long: "A pattern stands for the keys that match it, and a trailing / for all keys below. Each key or pattern without a value\n" +
+			"gets a line on stderr; the others are still printed, and the exit code is 3.",
 		examples: [2]string{`raftboard get plan/current --raw | jq .goal`, `raftboard get findings/api@1 -o json`},
 		args:     cobra.MinimumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -61,11 +64,37 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	shown := uint64(0)
 	view := render.View{Table: &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES",
 		"+SOURCE", "VALUE")}}
+	keys = asPatterns(keys)
+	hasPattern := slices.ContainsFunc(keys, isPattern)
+	miss := func(err error) {
+		if first == nil {
+			first = err
+		} else {
+			a.warn("%v", err)
+		}
+	}
+	var matched []string
 	for _, key := range keys {
+		if !isPattern(key) {
+			matched = append(matched, key)
+			continue
+		}
+		items, rev, err := a.listPages(ctx, b, key, listFlags{limit: math.MaxInt32 / 4, sort: "key", atRev: f.atRev}, byKey)
+		if err != nil {
+			miss(err)
+		} else if len(items) == 0 && !f.watch {
+			miss(refusal(boardpb.Code_CODE_NOT_FOUND, "no key matches "+key, "raftboard list shows what is there"))
+		}
+		shown = cmp.Or(shown, rev)
+		for _, it := range items {
+			matched = append(matched, it.GetKey())
+		}
+	}
+	for _, key := range matched {
 		answer, read, err := jsonform.GetRef(ctx, b, key, a.readingAt(f.atRev))
 		if err != nil {
-			if first == nil {
-				first = refused(err)
+			if miss(refused(err)); ctx.Err() != nil || exitcode.From(refused(err)) == exitcode.Unavailable {
+				break // every further key would wait as long
 			}
 			continue
 		}
@@ -74,13 +103,13 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			shown = read.Rev // later keys may show more: a version twice is better than one that is missing
 		}
 		if f.raw {
-			if err := a.raw(e.GetValue(), f.watch); err != nil {
+			if err := a.raw(e.GetValue(), f.watch || hasPattern); err != nil {
 				return err
 			}
 			continue
 		}
 		if word := jsonform.MarkWord(answer.GetMark()); word != "" {
-			a.warn("%s@%d: %s; see raftboard trace %s@%d", e.GetKey(), e.GetVersion(), word, e.GetKey(), e.GetVersion())
+			a.suggest("%s@%d: %s; see raftboard trace %s@%d", e.GetKey(), e.GetVersion(), word, e.GetKey(), e.GetVersion())
 		}
 		view.Lines = append(view.Lines, render.From(jsonform.Get(answer, read.TMs, !f.meta)))
 		view.Names = append(view.Names, e.GetKey())
@@ -91,7 +120,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		view.Table.Row(e.GetKey(), num(e.GetVersion()), num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
 			num(uint64(len(e.GetValue()))), e.GetSource(), value)
 	}
-	if len(keys) == 1 && len(view.Lines) == 1 {
+	if len(keys) == 1 && len(view.Lines) == 1 && !hasPattern {
 		view.Object = view.Lines[0]
 	}
 	if len(view.Lines) > 0 {
@@ -100,6 +129,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		}
 	}
 	if first != nil || !f.watch {
+		a.sayRev(shown)
 		return first
 	}
 	return a.follow(ctx, b, keys, shown+1, f.raw)
@@ -137,6 +167,7 @@ func (a *app) historyCommand() *cobra.Command {
 			if diff {
 				return a.printDiff(answer.GetEntries())
 			}
+			defer a.sayRev(rev)
 			return a.printHistory(answer, rev, since)
 		}})
 	c.Flags().Uint32Var(&limit, "limit", 50, "at most this many versions")
@@ -206,17 +237,17 @@ type listFlags struct {
 
 func (a *app) listCommand() *cobra.Command {
 	var f listFlags
-	c := leaf(verb{use: "list [PATTERN]", short: "Keys without values; a listing reserves nothing",
-		long:     "* matches within one segment, ** as the last segment everything below. Without a pattern: everything.",
+	c := leaf(verb{use: "list [PATTERN…]", short: "Keys without values; a listing reserves nothing",
+		long:     "* matches within one segment, a trailing / or ** as the last segment everything below. Without a pattern: everything.",
 		examples: [2]string{`raftboard list 'claims/*'`, `raftboard list 'results/**' --author worker-1 --sort rev`},
-		args:     cobra.MaximumNArgs(1),
+		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
-			pattern := "**"
-			if len(args) == 1 {
-				pattern = args[0]
+			patterns := asPatterns(args)
+			if len(args) == 0 {
+				patterns = []string{"**"}
 			}
-			return a.withinKeys(ctx, "list", args, a.list(ctx, pattern, f))
+			return a.withinKeys(ctx, "list", args, a.list(ctx, patterns, f))
 		}})
 	c.Flags().Uint32Var(&f.limit, "limit", 200, "at most this many keys")
 	c.Flags().StringVar(&f.author, "author", "", "only keys whose newest version is from this author")
@@ -230,9 +261,27 @@ func (a *app) listCommand() *cobra.Command {
 // listOrder compares two keys of a listing.
 type listOrder func(x, y *wirepb.ListItem) int
 
+func byKey(x, y *wirepb.ListItem) int { return cmp.Compare(x.Key, y.Key) }
+
+func isPattern(arg string) bool { return strings.Contains(arg, "*") }
+
+// asPattern reads a trailing slash as everything below.
+func asPattern(arg string) string {
+	if strings.HasSuffix(arg, "/") {
+		return arg + "**"
+	}
+	return arg
+}
+
+func asPatterns(args []string) (patterns []string) {
+	for _, arg := range args {
+		patterns = append(patterns, asPattern(arg))
+	}
+	return patterns
+}
+
 // list reads as many pages as the flags need.
-func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
-	byKey := func(x, y *wirepb.ListItem) int { return cmp.Compare(x.Key, y.Key) }
+func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
 	by := map[string]listOrder{
 		"key":   byKey,
 		"rev":   func(x, y *wirepb.ListItem) int { return cmp.Or(cmp.Compare(y.Rev, x.Rev), byKey(x, y)) },
@@ -248,17 +297,26 @@ func (a *app) list(ctx context.Context, pattern string, f listFlags) error {
 	if err != nil {
 		return err
 	}
-	items, rev, err := a.listPages(ctx, b, pattern, f, by)
-	if err != nil {
-		return err
+	var items []*wirepb.ListItem
+	var rev uint64
+	for _, pattern := range patterns {
+		more, at, err := a.listPages(ctx, b, pattern, f, by)
+		if err != nil {
+			return err
+		}
+		items, rev = append(items, more...), cmp.Or(rev, at)
 	}
+	slices.SortFunc(items, byKey)
+	items = slices.CompactFunc(items, func(x, y *wirepb.ListItem) bool { return x.Key == y.Key })
+	slices.SortFunc(items, by)
+	defer a.sayRev(rev)
 	next := ""
 	if len(items) > int(f.limit) {
 		items = items[:f.limit]
 		next = items[f.limit-1].GetKey()
 	}
-	empty := "no keys yet: raftboard append facts/hello '\"world\"'"
-	if pattern != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.execution != "" {
+	empty := a.withGlobalFlags("no keys yet: raftboard append facts/hello '\"world\"'")
+	if patterns[0] != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.execution != "" {
 		empty = "no such keys"
 	}
 	view := render.View{Table: &render.Table{Empty: empty,
@@ -322,14 +380,14 @@ func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f 
 				items = append(items, it)
 			}
 		}
-		after = answer.GetNext()
+		after, rev = answer.GetNext(), cmp.Or(rev, read.Rev) // a wait from the first page's rev misses nothing
 		finished := after == "" || f.sort == "key" && len(items) >= wanted
 		if finished || len(items) >= 2*wanted {
 			slices.SortFunc(items, by)
 			items = items[:min(len(items), wanted)]
 		}
 		if finished {
-			return items, read.Rev, nil
+			return items, rev, nil
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (a *app) statsCommand() *cobra.Command {
 				return refused(err)
 			}
 			for i, advice := range s.GetAdvice() {
-				s.Advice[i] = a.onThisBoard(advice)
+				s.Advice[i] = a.withGlobalFlags(advice)
 			}
 			o := jsonform.Stats(a.g.board, read.Rev, s)
 			return a.out.Print(render.View{Object: render.From(o), Names: []string{a.g.board}, Table: statsTable(s, read.Rev)})

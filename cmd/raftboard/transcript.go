@@ -91,6 +91,7 @@ func (a *app) showCommand() *cobra.Command {
 			if err != nil {
 				return refused(err)
 			}
+			defer a.sayRev(read.Rev)
 			if err := a.printSaid(got, read.Rev); err != nil || !accept {
 				return err
 			}

@@ -32,7 +32,7 @@ func (a *app) viewCommand() *cobra.Command {
 			`raftboard view --subscribe 'facts/*,results/**' --limit-tokens 500 --nonce "$(openssl rand -hex 8)"`},
 		run: func(ctx context.Context, args []string) error {
 			defer a.close()
-			if q.Subscribe = append(q.Subscribe, args...); len(q.Subscribe) == 0 {
+			if q.Subscribe = asPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 {
 				return exitcode.Usagef("raftboard view 'facts/*'", "a view needs a PATTERN: it is not everything")
 			}
 			b, err := a.board(ctx)

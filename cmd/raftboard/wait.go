@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,4 +55,12 @@ func (a *app) waitCommand() *cobra.Command {
 	c.Flags().Uint64Var(&after, "after", 0, "rev up to which you know what is no file; 0: up to now")
 	c.Flags().BoolVar(&stay, "stay", false, "keep waiting when nobody is at work, for members that come later")
 	return c
+}
+
+// sayRev tells a reader the rev from which a wait misses nothing. Only a loop can wait, and the
+// commands that run and work start would fill their logs with it.
+func (a *app) sayRev(rev uint64) {
+	if rev > 0 && a.g.loop != "" && !a.out.Machine() && os.Getenv("RAFTBOARD_KEY") == "" {
+		a.warn("read at rev %d; give it to wait with --after %[1]d", rev)
+	}
 }

@@ -132,7 +132,7 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	a.g.loop = c.loop.ID()
 	r.Loop = a.g.loop
 	if !a.out.Machine() {
-		defer a.warn("to save partial work: raftboard append YOUR_KEY TEXT --text --for-claim %s --loop %s", cmp.Or(first(keys), r.GetKey()), r.Loop)
+		defer a.suggest("to save partial work: raftboard append YOUR_KEY TEXT --text --for-claim %s --loop %s", cmp.Or(first(keys), r.GetKey()), r.Loop)
 	}
 	if len(keys) > 1 {
 		var all []string
@@ -210,7 +210,7 @@ func (a *app) heartbeat(ctx context.Context, op *boardpb.Heartbeat, every time.D
 	for {
 		r, err := a.applyInLoop(ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: op}})
 		if err != nil {
-			return a.loopHint(err, op.GetKey())
+			return err
 		}
 		text := fmt.Sprintf("renewed %s  generation %d  left %s", op.GetKey(), r.GetGeneration(),
 			render.Duration(r.GetExpiresInMs()))
@@ -359,7 +359,7 @@ func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) 
 	}
 	r, err := send(ctx, cmd)
 	if err != nil {
-		return a.loopHint(err, key)
+		return err
 	}
 	if r.GetKey() == "" {
 		r.Key = key

@@ -72,7 +72,7 @@ func (d *workDisplay) trouble(err error) {
 			d.warnedAt = map[boardpb.Code]time.Time{}
 		}
 		d.warnedAt[code] = time.Now()
-		d.say("warning: " + d.a.onThisBoard(plain(err.Error())))
+		d.say("warning: " + d.a.withGlobalFlags(plain(err.Error())))
 	}
 }
 

@@ -58,7 +58,12 @@ func hasWord(list, word string) bool {
 }
 
 // Shell words the step with commands and flags.
-func (s Step) Shell() string { return cmp.Or(s.fill(s.shell, Quote), s.Hint) }
+func (s Step) Shell() string {
+	if strings.HasSuffix(s.Hint, "raftboard token create") { // nodes leave its argument out
+		return s.Hint + " NAME"
+	}
+	return cmp.Or(s.fill(s.shell, Quote), s.Hint)
+}
 
 // HTTP words the step with routes, which are relative to the board.
 func (s Step) HTTP() string {

@@ -19,7 +19,7 @@ func provenanceRoutes() group {
 		{method: "POST", path: onBoard + "/invalidate", id: "invalidateRecord", summary: "Mark a version or a message as wrong",
 			handler: handle(invalidateRecord), answer: "Result"},
 	}, shapes: shapes{
-		"WhyRow":       "what who about since ends_in_ms?:int command?",
+		"WhyRow":       "what who about since ends_in_ms?:int command? route?",
 		"DiffRow":      "key change before?:Entry after:Entry count_before?:int count_after?:int",
 		"TracedRecord": "...Entry ...Mark",
 		"TraceRow":     "ref cites_it:bool distance:int gone?:bool author? time?:time rev?:int source? invalidated?:Invalidation",
@@ -32,7 +32,7 @@ func explainKey(q *request, in *struct {
 	reading
 }) (jsonform.Object, error) {
 	got, read, err := q.board.Why(q.ctx, in.Key, q.readOptions(in.reading))
-	return jsonform.Why(read.Rev, in.Key, got), err
+	return jsonform.Why(read.Rev, in.Key, got, func(command string) string { return command }), err
 }
 
 func getDiff(q *request, in *struct {
