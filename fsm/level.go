@@ -51,7 +51,9 @@ func needsLevel2(c *boardpb.Command) bool {
 	case *boardpb.Command_ClaimNext:
 		return o.ClaimNext.GetConfirmMs() != 0
 	case *boardpb.Command_FileWait:
-		return o.FileWait.GetStay()
+		return o.FileWait.GetStay() || o.FileWait.GetResume()
+	case *boardpb.Command_PhaseComplete:
+		return o.PhaseComplete != nil && o.PhaseComplete.VersionRead != nil
 	case *boardpb.Command_Release:
 		return o.Release.GetRefund()
 	case *boardpb.Command_LoopKeepalive:

@@ -6673,6 +6673,7 @@ type PhaseComplete struct {
 	Phase         string                 `protobuf:"bytes,1,opt,name=phase,proto3" json:"phase,omitempty"`
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	Inputs        []*PhaseInput          `protobuf:"bytes,3,rep,name=inputs,proto3" json:"inputs,omitempty"`
+	VersionRead   *uint64                `protobuf:"varint,4,opt,name=version_read,json=versionRead,proto3,oneof" json:"version_read,omitempty"` // a conflict unless the phase is still at this version (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6726,6 +6727,13 @@ func (x *PhaseComplete) GetInputs() []*PhaseInput {
 		return x.Inputs
 	}
 	return nil
+}
+
+func (x *PhaseComplete) GetVersionRead() uint64 {
+	if x != nil && x.VersionRead != nil {
+		return *x.VersionRead
+	}
+	return 0
 }
 
 type PhaseReopen struct {
@@ -12981,13 +12989,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bcomplete\x18\a \x01(\bR\bcomplete\x126\n" +
 	"\x06inputs\x18\b \x03(\v2\x1e.raftboard.board.v1.PhaseInputR\x06inputs\x122\n" +
 	"\x05fence\x18\t \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fenceB\x0f\n" +
-	"\r_version_read\"}\n" +
+	"\r_version_read\"\xb6\x01\n" +
 	"\rPhaseComplete\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x126\n" +
-	"\x06inputs\x18\x03 \x03(\v2\x1e.raftboard.board.v1.PhaseInputR\x06inputs\"#\n" +
+	"\x06inputs\x18\x03 \x03(\v2\x1e.raftboard.board.v1.PhaseInputR\x06inputs\x12&\n" +
+	"\fversion_read\x18\x04 \x01(\x04H\x00R\vversionRead\x88\x01\x01B\x0f\n" +
+	"\r_version_read\"#\n" +
 	"\vPhaseReopen\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\"\xf5\x01\n" +
 	"\fPhaseResolve\x12\x14\n" +
@@ -14333,6 +14343,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[58].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}

@@ -696,6 +696,7 @@ type FileWait struct {
 	WaitMs        int64                  `protobuf:"varint,2,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`       // 0: answer at once; the board's max_wait_ms ends it earlier
 	AfterRev      uint64                 `protobuf:"varint,3,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"` // up to where the caller knows what is no file; 0: up to now
 	Stay          bool                   `protobuf:"varint,4,opt,name=stay,proto3" json:"stay,omitempty"`                         // keep waiting when nobody is at work (feature level 2)
+	Resume        bool                   `protobuf:"varint,5,opt,name=resume,proto3" json:"resume,omitempty"`                     // without after_rev, continue from what the loop was shown instead of from now (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -754,6 +755,13 @@ func (x *FileWait) GetAfterRev() uint64 {
 func (x *FileWait) GetStay() bool {
 	if x != nil {
 		return x.Stay
+	}
+	return false
+}
+
+func (x *FileWait) GetResume() bool {
+	if x != nil {
+		return x.Resume
 	}
 	return false
 }
@@ -1146,6 +1154,7 @@ type FileSeen struct {
 	Files         []uint64               `protobuf:"varint,2,rep,packed,name=files,proto3" json:"files,omitempty"`                // numbers, rising
 	Versions      []uint64               `protobuf:"varint,3,rep,packed,name=versions,proto3" json:"versions,omitempty"`          // of each
 	EndedRev      uint64                 `protobuf:"varint,4,opt,name=ended_rev,json=endedRev,proto3" json:"ended_rev,omitempty"` // up to where the loop was told which members ended
+	Cursors       []*WatchCursor         `protobuf:"bytes,5,rep,name=cursors,proto3" json:"cursors,omitempty"`                    // the one that was used last comes last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1208,6 +1217,74 @@ func (x *FileSeen) GetEndedRev() uint64 {
 	return 0
 }
 
+func (x *FileSeen) GetCursors() []*WatchCursor {
+	if x != nil {
+		return x.Cursors
+	}
+	return nil
+}
+
+// WatchCursor is the span of revs that a loop's last wait with resume covered for one pattern.
+type WatchCursor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	AfterRev      uint64                 `protobuf:"varint,2,opt,name=after_rev,json=afterRev,proto3" json:"after_rev,omitempty"`
+	ToRev         uint64                 `protobuf:"varint,3,opt,name=to_rev,json=toRev,proto3" json:"to_rev,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchCursor) Reset() {
+	*x = WatchCursor{}
+	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchCursor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchCursor) ProtoMessage() {}
+
+func (x *WatchCursor) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchCursor.ProtoReflect.Descriptor instead.
+func (*WatchCursor) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *WatchCursor) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *WatchCursor) GetAfterRev() uint64 {
+	if x != nil {
+		return x.AfterRev
+	}
+	return 0
+}
+
+func (x *WatchCursor) GetToRev() uint64 {
+	if x != nil {
+		return x.ToRev
+	}
+	return 0
+}
+
 // Member is what a board keeps of a principal that works with its files.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1247,7 +1324,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	mi := &file_fsm_pb_files_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1336,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	mi := &file_fsm_pb_files_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1349,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Member) GetName() string {
@@ -1488,7 +1565,7 @@ type MemberRefusals struct {
 
 func (x *MemberRefusals) Reset() {
 	*x = MemberRefusals{}
-	mi := &file_fsm_pb_files_proto_msgTypes[17]
+	mi := &file_fsm_pb_files_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1577,7 @@ func (x *MemberRefusals) String() string {
 func (*MemberRefusals) ProtoMessage() {}
 
 func (x *MemberRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[17]
+	mi := &file_fsm_pb_files_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1590,7 @@ func (x *MemberRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRefusals.ProtoReflect.Descriptor instead.
 func (*MemberRefusals) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MemberRefusals) GetReason() string {
@@ -1546,7 +1623,7 @@ type FileHead struct {
 
 func (x *FileHead) Reset() {
 	*x = FileHead{}
-	mi := &file_fsm_pb_files_proto_msgTypes[18]
+	mi := &file_fsm_pb_files_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1558,7 +1635,7 @@ func (x *FileHead) String() string {
 func (*FileHead) ProtoMessage() {}
 
 func (x *FileHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[18]
+	mi := &file_fsm_pb_files_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1571,7 +1648,7 @@ func (x *FileHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileHead.ProtoReflect.Descriptor instead.
 func (*FileHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *FileHead) GetNext() uint64 {
@@ -1641,7 +1718,7 @@ type FileSettings struct {
 
 func (x *FileSettings) Reset() {
 	*x = FileSettings{}
-	mi := &file_fsm_pb_files_proto_msgTypes[19]
+	mi := &file_fsm_pb_files_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1730,7 @@ func (x *FileSettings) String() string {
 func (*FileSettings) ProtoMessage() {}
 
 func (x *FileSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[19]
+	mi := &file_fsm_pb_files_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1743,7 @@ func (x *FileSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSettings.ProtoReflect.Descriptor instead.
 func (*FileSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FileSettings) GetMaxFiles() uint32 {
@@ -1757,7 +1834,7 @@ type FileAnswer struct {
 
 func (x *FileAnswer) Reset() {
 	*x = FileAnswer{}
-	mi := &file_fsm_pb_files_proto_msgTypes[20]
+	mi := &file_fsm_pb_files_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +1846,7 @@ func (x *FileAnswer) String() string {
 func (*FileAnswer) ProtoMessage() {}
 
 func (x *FileAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[20]
+	mi := &file_fsm_pb_files_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +1859,7 @@ func (x *FileAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileAnswer.ProtoReflect.Descriptor instead.
 func (*FileAnswer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FileAnswer) GetPath() string {
@@ -1900,7 +1977,7 @@ type MemberEnded struct {
 
 func (x *MemberEnded) Reset() {
 	*x = MemberEnded{}
-	mi := &file_fsm_pb_files_proto_msgTypes[21]
+	mi := &file_fsm_pb_files_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1912,7 +1989,7 @@ func (x *MemberEnded) String() string {
 func (*MemberEnded) ProtoMessage() {}
 
 func (x *MemberEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[21]
+	mi := &file_fsm_pb_files_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1925,7 +2002,7 @@ func (x *MemberEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEnded.ProtoReflect.Descriptor instead.
 func (*MemberEnded) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MemberEnded) GetName() string {
@@ -1956,7 +2033,7 @@ type FileRow struct {
 
 func (x *FileRow) Reset() {
 	*x = FileRow{}
-	mi := &file_fsm_pb_files_proto_msgTypes[22]
+	mi := &file_fsm_pb_files_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1968,7 +2045,7 @@ func (x *FileRow) String() string {
 func (*FileRow) ProtoMessage() {}
 
 func (x *FileRow) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[22]
+	mi := &file_fsm_pb_files_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1981,7 +2058,7 @@ func (x *FileRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileRow.ProtoReflect.Descriptor instead.
 func (*FileRow) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FileRow) GetId() string {
@@ -2037,7 +2114,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_fsm_pb_files_proto_msgTypes[23]
+	mi := &file_fsm_pb_files_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2049,7 +2126,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[23]
+	mi := &file_fsm_pb_files_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2062,7 +2139,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FileStatus) GetChanged() uint32 {
@@ -2128,12 +2205,13 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"generation\"\f\n" +
 	"\n" +
 	"FileNotice\"\x12\n" +
-	"\x10FileInstructions\"j\n" +
+	"\x10FileInstructions\"\x82\x01\n" +
 	"\bFileWait\x12\x14\n" +
 	"\x05watch\x18\x01 \x03(\tR\x05watch\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x12\x1b\n" +
 	"\tafter_rev\x18\x03 \x01(\x04R\bafterRev\x12\x12\n" +
-	"\x04stay\x18\x04 \x01(\bR\x04stay\"7\n" +
+	"\x04stay\x18\x04 \x01(\bR\x04stay\x12\x16\n" +
+	"\x06resume\x18\x05 \x01(\bR\x06resume\"7\n" +
 	"\vMemberStart\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05polls\x18\x02 \x01(\bR\x05polls\"7\n" +
@@ -2170,12 +2248,17 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x02at\x18\x06 \x01(\x04R\x02at\x12\x18\n" +
 	"\aremoved\x18\a \x01(\fR\aremoved\x12\x14\n" +
 	"\x05added\x18\b \x01(\fR\x05added\x120\n" +
-	"\x06before\x18\t \x01(\v2\x18.raftboard.board.v1.FileR\x06before\"m\n" +
+	"\x06before\x18\t \x01(\v2\x18.raftboard.board.v1.FileR\x06before\"\xa8\x01\n" +
 	"\bFileSeen\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x14\n" +
 	"\x05files\x18\x02 \x03(\x04R\x05files\x12\x1a\n" +
 	"\bversions\x18\x03 \x03(\x04R\bversions\x12\x1b\n" +
-	"\tended_rev\x18\x04 \x01(\x04R\bendedRev\"\xe3\x06\n" +
+	"\tended_rev\x18\x04 \x01(\x04R\bendedRev\x129\n" +
+	"\acursors\x18\x05 \x03(\v2\x1f.raftboard.board.v1.WatchCursorR\acursors\"[\n" +
+	"\vWatchCursor\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
+	"\tafter_rev\x18\x02 \x01(\x04R\bafterRev\x12\x15\n" +
+	"\x06to_rev\x18\x03 \x01(\x04R\x05toRev\"\xe3\x06\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\vwrites_t_ms\x18\x02 \x03(\x03R\twritesTMs\x12 \n" +
@@ -2295,7 +2378,7 @@ func file_fsm_pb_files_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_files_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_files_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_fsm_pb_files_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_fsm_pb_files_proto_goTypes = []any{
 	(FileOp)(0),              // 0: raftboard.board.v1.FileOp
 	(MemberState)(0),         // 1: raftboard.board.v1.MemberState
@@ -2315,14 +2398,15 @@ var file_fsm_pb_files_proto_goTypes = []any{
 	(*File)(nil),             // 15: raftboard.board.v1.File
 	(*FileChange)(nil),       // 16: raftboard.board.v1.FileChange
 	(*FileSeen)(nil),         // 17: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 18: raftboard.board.v1.Member
-	(*MemberRefusals)(nil),   // 19: raftboard.board.v1.MemberRefusals
-	(*FileHead)(nil),         // 20: raftboard.board.v1.FileHead
-	(*FileSettings)(nil),     // 21: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 22: raftboard.board.v1.FileAnswer
-	(*MemberEnded)(nil),      // 23: raftboard.board.v1.MemberEnded
-	(*FileRow)(nil),          // 24: raftboard.board.v1.FileRow
-	(*FileStatus)(nil),       // 25: raftboard.board.v1.FileStatus
+	(*WatchCursor)(nil),      // 18: raftboard.board.v1.WatchCursor
+	(*Member)(nil),           // 19: raftboard.board.v1.Member
+	(*MemberRefusals)(nil),   // 20: raftboard.board.v1.MemberRefusals
+	(*FileHead)(nil),         // 21: raftboard.board.v1.FileHead
+	(*FileSettings)(nil),     // 22: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 23: raftboard.board.v1.FileAnswer
+	(*MemberEnded)(nil),      // 24: raftboard.board.v1.MemberEnded
+	(*FileRow)(nil),          // 25: raftboard.board.v1.FileRow
+	(*FileStatus)(nil),       // 26: raftboard.board.v1.FileStatus
 }
 var file_fsm_pb_files_proto_depIdxs = []int32{
 	9,  // 0: raftboard.board.v1.FileCreate.fence:type_name -> raftboard.board.v1.FileFence
@@ -2333,16 +2417,17 @@ var file_fsm_pb_files_proto_depIdxs = []int32{
 	9,  // 5: raftboard.board.v1.FileRename.fence:type_name -> raftboard.board.v1.FileFence
 	0,  // 6: raftboard.board.v1.FileChange.op:type_name -> raftboard.board.v1.FileOp
 	15, // 7: raftboard.board.v1.FileChange.before:type_name -> raftboard.board.v1.File
-	1,  // 8: raftboard.board.v1.Member.state:type_name -> raftboard.board.v1.MemberState
-	19, // 9: raftboard.board.v1.Member.refusals:type_name -> raftboard.board.v1.MemberRefusals
-	24, // 10: raftboard.board.v1.FileAnswer.rows:type_name -> raftboard.board.v1.FileRow
-	25, // 11: raftboard.board.v1.FileAnswer.status:type_name -> raftboard.board.v1.FileStatus
-	23, // 12: raftboard.board.v1.FileAnswer.ended:type_name -> raftboard.board.v1.MemberEnded
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	18, // 8: raftboard.board.v1.FileSeen.cursors:type_name -> raftboard.board.v1.WatchCursor
+	1,  // 9: raftboard.board.v1.Member.state:type_name -> raftboard.board.v1.MemberState
+	20, // 10: raftboard.board.v1.Member.refusals:type_name -> raftboard.board.v1.MemberRefusals
+	25, // 11: raftboard.board.v1.FileAnswer.rows:type_name -> raftboard.board.v1.FileRow
+	26, // 12: raftboard.board.v1.FileAnswer.status:type_name -> raftboard.board.v1.FileStatus
+	24, // 13: raftboard.board.v1.FileAnswer.ended:type_name -> raftboard.board.v1.MemberEnded
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_files_proto_init() }
@@ -2357,7 +2442,7 @@ func file_fsm_pb_files_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_files_proto_rawDesc), len(file_fsm_pb_files_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -2019,6 +2019,7 @@ type ViewQuery struct {
 	Pinned        []string               `protobuf:"bytes,2,rep,name=pinned,proto3" json:"pinned,omitempty"`                               // patterns whose items come first
 	LimitTokens   uint32                 `protobuf:"varint,3,opt,name=limit_tokens,json=limitTokens,proto3" json:"limit_tokens,omitempty"` // 0: 2,000; a token is four characters
 	Nonce         string                 `protobuf:"bytes,4,opt,name=nonce,proto3" json:"nonce,omitempty"`                                 // in the tags of the fence: 8 to 64 of A-Z a-z 0-9 _ -
+	Mine          bool                   `protobuf:"varint,5,opt,name=mine,proto3" json:"mine,omitempty"`                                  // also show what the caller wrote
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2079,6 +2080,13 @@ func (x *ViewQuery) GetNonce() string {
 		return x.Nonce
 	}
 	return ""
+}
+
+func (x *ViewQuery) GetMine() bool {
+	if x != nil {
+		return x.Mine
+	}
+	return false
 }
 
 type TraceQuery struct {
@@ -9897,12 +9905,13 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rDescribeQuery\"\f\n" +
 	"\n" +
 	"StatsQuery\"\r\n" +
-	"\vBoardsQuery\"z\n" +
+	"\vBoardsQuery\"\x8e\x01\n" +
 	"\tViewQuery\x12\x1c\n" +
 	"\tsubscribe\x18\x01 \x03(\tR\tsubscribe\x12\x16\n" +
 	"\x06pinned\x18\x02 \x03(\tR\x06pinned\x12!\n" +
 	"\flimit_tokens\x18\x03 \x01(\rR\vlimitTokens\x12\x14\n" +
-	"\x05nonce\x18\x04 \x01(\tR\x05nonce\"J\n" +
+	"\x05nonce\x18\x04 \x01(\tR\x05nonce\x12\x12\n" +
+	"\x04mine\x18\x05 \x01(\bR\x04mine\"J\n" +
 	"\n" +
 	"TraceQuery\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x14\n" +
