@@ -2926,6 +2926,7 @@ type Tick struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	CheckIndex    uint64                 `protobuf:"varint,1,opt,name=check_index,json=checkIndex,proto3" json:"check_index,omitempty"`   // 0: nothing to compare
 	CheckDigest   []byte                 `protobuf:"bytes,2,opt,name=check_digest,json=checkDigest,proto3" json:"check_digest,omitempty"` // 16 bytes
+	FinishJob     uint64                 `protobuf:"varint,3,opt,name=finish_job,json=finishJob,proto3" json:"finish_job,omitempty"`      // the id of the Job, once the leader has prepared its board (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2972,6 +2973,13 @@ func (x *Tick) GetCheckDigest() []byte {
 		return x.CheckDigest
 	}
 	return nil
+}
+
+func (x *Tick) GetFinishJob() uint64 {
+	if x != nil {
+		return x.FinishJob
+	}
+	return 0
 }
 
 // Level raises the feature level of the cluster.
@@ -11911,6 +11919,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_FileChange
 	//	*SnapshotRecord_FileSeen
 	//	*SnapshotRecord_Member
+	//	*SnapshotRecord_Job
+	//	*SnapshotRecord_ForkSource
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -12222,6 +12232,24 @@ func (x *SnapshotRecord) GetMember() *Member {
 	return nil
 }
 
+func (x *SnapshotRecord) GetJob() *Job {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Job); ok {
+			return x.Job
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetForkSource() []byte {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_ForkSource); ok {
+			return x.ForkSource
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -12349,6 +12377,14 @@ type SnapshotRecord_Member struct {
 	Member *Member `protobuf:"bytes,63,opt,name=member,proto3,oneof"`
 }
 
+type SnapshotRecord_Job struct {
+	Job *Job `protobuf:"bytes,70,opt,name=job,proto3,oneof"`
+}
+
+type SnapshotRecord_ForkSource struct {
+	ForkSource []byte `protobuf:"bytes,71,opt,name=fork_source,json=forkSource,proto3,oneof"` // a SnapshotRecord of the board that the Job forks, as it was at the start
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -12407,6 +12443,80 @@ func (*SnapshotRecord_FileSeen) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Member) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_Job) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_ForkSource) isSnapshotRecord_Record() {}
+
+// Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
+// runs one at a time, and each Tick gives it a step (feature level 2).
+type Job struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // the index of the entry that started it
+	Command       *Command               `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
+	Cluster       *ClusterRecord         `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"` // the times, the level and the count of restores at the start
+	Steps         uint64                 `protobuf:"varint,4,opt,name=steps,proto3" json:"steps,omitempty"`    // that have prepared its board so far
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Job) Reset() {
+	*x = Job{}
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Job) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Job) ProtoMessage() {}
+
+func (x *Job) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Job.ProtoReflect.Descriptor instead.
+func (*Job) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+}
+
+func (x *Job) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Job) GetCommand() *Command {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
+func (x *Job) GetCluster() *ClusterRecord {
+	if x != nil {
+		return x.Cluster
+	}
+	return nil
+}
+
+func (x *Job) GetSteps() uint64 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
+}
+
 // Floor is how far the numbers of a key got in the board that this one was forked from: the
 // next ones are above.
 type Floor struct {
@@ -12420,7 +12530,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12432,7 +12542,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12445,7 +12555,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Floor) GetKey() string {
@@ -12480,7 +12590,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12492,7 +12602,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12505,7 +12615,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -12672,11 +12782,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04last\x18\x05 \x01(\bR\x04last\"9\n" +
 	"\x04Lead\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x18\n" +
-	"\aresumed\x18\x02 \x01(\bR\aresumed\"J\n" +
+	"\aresumed\x18\x02 \x01(\bR\aresumed\"i\n" +
 	"\x04Tick\x12\x1f\n" +
 	"\vcheck_index\x18\x01 \x01(\x04R\n" +
 	"checkIndex\x12!\n" +
-	"\fcheck_digest\x18\x02 \x01(\fR\vcheckDigest\"\x1d\n" +
+	"\fcheck_digest\x18\x02 \x01(\fR\vcheckDigest\x12\x1d\n" +
+	"\n" +
+	"finish_job\x18\x03 \x01(\x04R\tfinishJob\"\x1d\n" +
 	"\x05Level\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"7\n" +
 	"\aNodePut\x12,\n" +
@@ -13590,7 +13702,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xd8\r\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xa8\x0e\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -13626,9 +13738,17 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfile_change\x18= \x01(\v2\x1e.raftboard.board.v1.FileChangeH\x00R\n" +
 	"fileChange\x12;\n" +
 	"\tfile_seen\x18> \x01(\v2\x1c.raftboard.board.v1.FileSeenH\x00R\bfileSeen\x124\n" +
-	"\x06member\x18? \x01(\v2\x1a.raftboard.board.v1.MemberH\x00R\x06member\x12\x12\n" +
+	"\x06member\x18? \x01(\v2\x1a.raftboard.board.v1.MemberH\x00R\x06member\x12+\n" +
+	"\x03job\x18F \x01(\v2\x17.raftboard.board.v1.JobH\x00R\x03job\x12!\n" +
+	"\vfork_source\x18G \x01(\fH\x00R\n" +
+	"forkSource\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
-	"\x06recordJ\x04\b\v\x10\f\"S\n" +
+	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
+	"\x03Job\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x125\n" +
+	"\acommand\x18\x02 \x01(\v2\x1b.raftboard.board.v1.CommandR\acommand\x12;\n" +
+	"\acluster\x18\x03 \x01(\v2!.raftboard.board.v1.ClusterRecordR\acluster\x12\x14\n" +
+	"\x05steps\x18\x04 \x01(\x04R\x05steps\"S\n" +
 	"\x05Floor\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1e\n" +
@@ -13876,7 +13996,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 105)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 106)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -13996,36 +14116,37 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*ConflictCount)(nil),    // 115: raftboard.board.v1.ConflictCount
 	(*ConflictBy)(nil),       // 116: raftboard.board.v1.ConflictBy
 	(*SnapshotRecord)(nil),   // 117: raftboard.board.v1.SnapshotRecord
-	(*Floor)(nil),            // 118: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 119: raftboard.board.v1.DigestAt
-	(*Post)(nil),             // 120: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 121: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 122: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 123: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 124: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 125: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 126: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 127: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 128: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 129: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 130: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 131: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 132: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 133: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 134: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 135: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 136: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 137: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 138: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 139: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 140: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 141: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 142: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 143: raftboard.board.v1.Watermark
-	(*File)(nil),             // 144: raftboard.board.v1.File
-	(*FileChange)(nil),       // 145: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 146: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 147: raftboard.board.v1.Member
+	(*Job)(nil),              // 118: raftboard.board.v1.Job
+	(*Floor)(nil),            // 119: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 120: raftboard.board.v1.DigestAt
+	(*Post)(nil),             // 121: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 122: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 123: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 124: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 125: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 126: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 127: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 128: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 129: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 130: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 131: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 132: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 133: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 134: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 135: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 136: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 137: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 138: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 139: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 140: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 141: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 142: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 143: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 144: raftboard.board.v1.Watermark
+	(*File)(nil),             // 145: raftboard.board.v1.File
+	(*FileChange)(nil),       // 146: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 147: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 148: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -14083,25 +14204,25 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	78,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	79,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	80,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	120, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	121, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	122, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	123, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	124, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	125, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	126, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	127, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	128, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	129, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	130, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	131, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	132, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	133, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	134, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	135, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	136, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	137, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	138, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	121, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	122, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	123, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	124, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	125, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	126, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	127, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	128, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	129, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	130, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	131, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	132, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	133, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	134, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	135, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	136, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	137, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	138, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	139, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	99,  // 74: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	16,  // 75: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	85,  // 76: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
@@ -14122,13 +14243,13 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	60,  // 91: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	61,  // 92: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	76,  // 93: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	120, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	128, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	129, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	130, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	131, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	132, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	133, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	121, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	129, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	130, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	131, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	132, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	133, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	134, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
 	47,  // 101: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	49,  // 102: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	53,  // 103: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
@@ -14146,7 +14267,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	72,  // 115: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	3,   // 116: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
 	84,  // 117: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	139, // 118: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	140, // 118: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	9,   // 119: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	41,  // 120: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	89,  // 121: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
@@ -14160,7 +14281,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	94,  // 129: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
 	55,  // 130: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
 	56,  // 131: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	136, // 132: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	137, // 132: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
 	10,  // 133: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	11,  // 134: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
 	8,   // 135: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
@@ -14183,13 +14304,13 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	107, // 152: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
 	94,  // 153: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
 	6,   // 154: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	140, // 155: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	141, // 155: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
 	11,  // 156: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
 	7,   // 157: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
 	101, // 158: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
 	85,  // 159: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
 	102, // 160: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	141, // 161: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	142, // 161: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
 	81,  // 162: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
 	82,  // 163: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
 	13,  // 164: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
@@ -14202,13 +14323,13 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	97,  // 171: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
 	98,  // 172: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
 	115, // 173: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	119, // 174: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	120, // 174: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
 	114, // 175: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
 	87,  // 176: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
 	88,  // 177: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
 	90,  // 178: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
 	103, // 179: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	118, // 180: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	119, // 180: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
 	36,  // 181: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
 	81,  // 182: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
 	82,  // 183: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
@@ -14218,17 +14339,20 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	81,  // 187: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
 	111, // 188: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
 	96,  // 189: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	142, // 190: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	143, // 191: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	144, // 192: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	145, // 193: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	146, // 194: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	147, // 195: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	196, // [196:196] is the sub-list for method output_type
-	196, // [196:196] is the sub-list for method input_type
-	196, // [196:196] is the sub-list for extension type_name
-	196, // [196:196] is the sub-list for extension extendee
-	0,   // [0:196] is the sub-list for field type_name
+	143, // 190: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	144, // 191: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	145, // 192: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	146, // 193: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	147, // 194: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	148, // 195: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	118, // 196: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	19,  // 197: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	101, // 198: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	199, // [199:199] is the sub-list for method output_type
+	199, // [199:199] is the sub-list for method input_type
+	199, // [199:199] is the sub-list for extension type_name
+	199, // [199:199] is the sub-list for extension extendee
+	0,   // [0:199] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -14377,6 +14501,8 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_FileChange)(nil),
 		(*SnapshotRecord_FileSeen)(nil),
 		(*SnapshotRecord_Member)(nil),
+		(*SnapshotRecord_Job)(nil),
+		(*SnapshotRecord_ForkSource)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -14384,7 +14510,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   105,
+			NumMessages:   106,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
