@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	patience   = 2 * time.Minute // for one script, or one condition
+	patience   = 5 * time.Minute // for one script, or one condition
 	searchPath = "PATH=/run/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 

@@ -1,0 +1,132 @@
+# Alert rules for Prometheus. See docs/monitoring.md.
+# Every selector names the job, and the chart replaces that with the job and namespace of its release.
+groups:
+  - name: raftboard
+    rules:
+      - alert: RaftboardNoLeader
+        expr: max by (namespace, job) (raftboard_raft_is_leader{job="raftboard"} or 0 * up{job="raftboard"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No node reports that it leads. Without a leader the cluster accepts no writes.
+          runbook_url: docs/lost-majority.md
+
+      - alert: RaftboardNotScraped
+        expr: absent(up{job="raftboard"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus finds no node to scrape.
+          runbook_url: docs/monitoring.md#no-metrics
+
+      - alert: RaftboardNodeDown
+        expr: up{job="raftboard"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} does not answer.
+          runbook_url: docs/replace-node.md
+
+      - alert: RaftboardNodeNotReady
+        expr: raftboard_ready{job="raftboard"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} runs but is not ready.
+          runbook_url: docs/monitoring.md#a-node-is-not-ready
+
+      - alert: RaftboardQuorumAtRisk
+        expr: min by (namespace, job) (raftboard_raft_voters_reachable{job="raftboard"} - floor((raftboard_raft_voters{job="raftboard"} > 1) / 2)) <= 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster stops if one more voter fails.
+          runbook_url: docs/replace-node.md
+
+      - alert: RaftboardFollowerLagging
+        expr: max by (namespace, job, peer) (raftboard_raft_peer_lag_entries{job="raftboard"}) > 2048
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.peer }} is far behind the leader.
+          runbook_url: docs/monitoring.md#a-slow-or-unstable-cluster
+
+      - alert: RaftboardFrequentElections
+        expr: max by (namespace, job) (changes(raftboard_raft_term{job="raftboard"}[15m])) > 7
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster held more than seven elections in 15 minutes.
+          runbook_url: docs/monitoring.md#a-slow-or-unstable-cluster
+
+      - alert: RaftboardSlowDisk
+        expr: rate(raftboard_disk_sync_duration_seconds_sum{job="raftboard"}[5m]) / rate(raftboard_disk_sync_duration_seconds_count{job="raftboard"}[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} takes over 100 ms on average to sync its log.
+          runbook_url: docs/monitoring.md#a-slow-or-unstable-cluster
+
+      - alert: RaftboardDiskLow
+        expr: raftboard_disk_free_bytes{job="raftboard"} - raftboard_disk_required_bytes{job="raftboard"} < 2^30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} has less than 1 GiB left before it refuses writes.
+          runbook_url: docs/full-disk.md
+
+      - alert: RaftboardDiskFull
+        expr: raftboard_disk_free_bytes{job="raftboard"} < raftboard_disk_required_bytes{job="raftboard"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.instance }} refuses writes for lack of disk space.
+          runbook_url: docs/full-disk.md
+
+      - alert: RaftboardCertificateExpiring
+        expr: raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard"} - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of node {{ $labels.instance }} has less than 14 days left.
+          runbook_url: docs/rotate-certificates.md
+
+      - alert: RaftboardAuthorityExpiring
+        expr: raftboard_tls_ca_expiry_timestamp_seconds{job="raftboard"} - time() < 30 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate authority of node {{ $labels.instance }} has less than 30 days left.
+          runbook_url: docs/rotate-certificates.md
+
+      - alert: RaftboardMixedVersions
+        expr: count by (namespace, job) (count by (namespace, job, version) (raftboard_build_info{job="raftboard"})) > 1
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes have run different versions for an hour.
+          runbook_url: docs/upgrade.md
+
+      - alert: RaftboardBoardNearlyFull
+        expr: max by (namespace, job) (raftboard_fullest_board_ratio{job="raftboard"}) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A board has reached 80 % of its size limit. `raftboard status` names it.
+          runbook_url: docs/queue.md#keeping-the-board-from-filling-up
+
+      - alert: RaftboardItemsParked
+        expr: max by (namespace, job, board) (raftboard_claims{job="raftboard",state="parked"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: Board {{ $labels.board }} has parked items that need a person.
+          runbook_url: docs/monitoring.md#work-is-stuck
+
+      - alert: RaftboardLeasesExpiring
+        expr: max by (namespace, job, board) (increase(raftboard_claims_expired_total{job="raftboard"}[5m])) > 10
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Workers on board {{ $labels.board }} keep losing their leases.
+          runbook_url: docs/monitoring.md#work-is-stuck

@@ -1,0 +1,117 @@
+{{/* What the nodes, the maintenance job and the test pod share. It meets the restricted pod security level. */}}
+{{- define "raftboard.podSpec" -}}
+automountServiceAccountToken: false
+# Service links would add variables that begin with RAFTBOARD_.
+enableServiceLinks: false
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  # Without fsGroup, only root could read the key and write to the volume.
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+volumes:
+  - name: tls
+    secret:
+      secretName: {{ .Values.tls.existingSecret | default (print (include "raftboard.name" .) "-tls") | quote }}
+      defaultMode: 0440
+  - name: tmp
+    emptyDir: {}
+{{- end }}
+
+{{- define "raftboard.containerBase" -}}
+{{- $missing := "no image is published: build one from deploy/Dockerfile, and set image.repository and image.tag" -}}
+image: "{{ required $missing .Values.image.repository }}:{{ required $missing .Values.image.tag | include "raftboard.text" }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* Helm would print the number 1000000 from a values file as 1e+06. */}}
+{{- define "raftboard.text" }}{{ kindIs "string" . | ternary . (toJson .) }}{{ end }}
+
+{{/* With these variables a command signs in with the node's certificate. */}}
+{{- define "raftboard.clientEnv" -}}
+RAFTBOARD_CACERT: /tls/ca.crt
+RAFTBOARD_CERT: /tls/tls.crt
+RAFTBOARD_KEY_FILE: /tls/tls.key
+{{- end }}
+
+{{- define "raftboard.nodeEnv" -}}
+{{- $domain := include "raftboard.peerDomain" . }}
+{{- $peers := list }}
+{{- range until (int .Values.replicas) }}
+  {{- $peers = append $peers (printf "%s-%d.%s:8970" (include "raftboard.name" $) . $domain) }}
+{{- end }}
+{{- $memory := .Values.resources.memory }}
+{{- $mebibytes := mul (regexFind "[0-9]+" $memory) (hasSuffix "Gi" $memory | ternary 1024 1) }}
+GOMEMLIMIT: {{ div (mul $mebibytes 80) 100 }}MiB
+RAFTBOARD_NODE_NAME: $(POD_NAME)
+RAFTBOARD_ADVERTISE: $(POD_NAME).{{ $domain }}
+RAFTBOARD_ENDPOINTS: $(POD_NAME).{{ $domain }}:8970
+RAFTBOARD_JOIN: {{ join "," $peers }}
+RAFTBOARD_BOOTSTRAP_EXPECT: {{ .Values.replicas }}
+# The top of the volume belongs to root, and may hold lost+found.
+RAFTBOARD_DATA_DIR: /var/lib/raftboard/data
+RAFTBOARD_GRPC_ADDR: ":8970"
+RAFTBOARD_RAFT_ADDR: ":8971"
+RAFTBOARD_HTTP_ADDR: ":8972"
+RAFTBOARD_ADMIN_ADDR: ":8973"
+# The Service needs a moment to drop a pod that stops.
+RAFTBOARD_DRAIN_DELAY: 5s
+RAFTBOARD_TLS_CA: /tls/ca.crt
+RAFTBOARD_TLS_CERT: /tls/tls.crt
+RAFTBOARD_TLS_KEY: /tls/tls.key
+{{- if .Values.httpRoute.enabled }}
+RAFTBOARD_HTTP_HOST: {{ join "," .Values.httpRoute.hostnames | quote }}
+{{- end }}
+{{ include "raftboard.clientEnv" . }}
+{{- end }}
+
+{{- define "raftboard.container" -}}
+name: raftboard
+{{ include "raftboard.containerBase" . }}
+args: [serve]
+env:
+  - name: POD_NAME
+    valueFrom: {fieldRef: {fieldPath: metadata.name}}
+  {{- range $name, $value := mustMergeOverwrite (include "raftboard.nodeEnv" . | fromYaml) .Values.env }}
+  - {name: {{ quote $name }}, value: {{ include "raftboard.text" $value | quote }}}
+  {{- end }}
+ports:
+  - {name: grpc, containerPort: 8970}
+  - {name: raft, containerPort: 8971}
+  - {name: https, containerPort: 8972}
+  - {name: admin, containerPort: 8973}
+startupProbe:
+  httpGet: {path: /livez, port: admin}
+  periodSeconds: 2
+  timeoutSeconds: 5
+  failureThreshold: 150
+# /livez needs no majority, so a partition does not get the survivors killed.
+livenessProbe:
+  httpGet: {path: /livez, port: admin}
+  timeoutSeconds: 5
+  failureThreshold: 6
+readinessProbe:
+  httpGet: {path: /readyz, port: admin}
+  periodSeconds: 2
+  timeoutSeconds: 5
+resources:
+  requests: {cpu: {{ quote .Values.resources.cpu }}, memory: {{ .Values.resources.memory }}}
+  limits: {memory: {{ .Values.resources.memory }}}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/raftboard}
+  - {name: tls, mountPath: /tls, readOnly: true}
+  - {name: tmp, mountPath: /tmp}
+{{- end }}

@@ -1,0 +1,43 @@
+{{- /* Refusals that values.schema.json cannot express. This file renders nothing. */}}
+{{- $name := include "raftboard.name" . }}
+{{- $replicas := int .Values.replicas }}
+{{- $confirmed := int .Values.confirmScaleDownTo }}
+
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,49}$" $name) }}
+  {{- fail (printf "choose another release name: %q must begin with a letter, and have no dots and at most 50 characters" $name) }}
+{{- end }}
+
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $members := max .spec.replicas (dig "metadata" "annotations" "raftboard/members" 0 .) }}
+  {{- if and (lt $replicas $members) (ne $confirmed $replicas) }}
+    {{- fail (printf "going from %d to %d replicas can lose the majority: first run `raftboard node remove` for %s-%d and every later pod, then set confirmScaleDownTo=%d" $members $replicas $name $replicas $replicas) }}
+  {{- end }}
+{{- end }}
+{{- if and $confirmed (ne $confirmed $replicas) }}
+  {{- fail "confirmScaleDownTo differs from replicas: set it to 0, so that it cannot confirm a later change" }}
+{{- end }}
+
+{{- with .Values.maintenance }}
+  {{- if and .enabled (eq $.Values.persistence.retention.whenScaled "Delete") }}
+    {{- fail "maintenance scales to zero, which would delete every volume: set persistence.retention.whenScaled=Retain" }}
+  {{- end }}
+  {{- if and .command (not .enabled) }}
+    {{- fail "maintenance.command needs maintenance.enabled=true; to end maintenance, also pass --set maintenance.command=" }}
+  {{- end }}
+  {{- if and .command (or (kindIs "invalid" .ordinal) (ge (int .ordinal) $replicas)) }}
+    {{- fail (printf "set maintenance.ordinal to the number of the pod whose volume the command gets, from 0 to %d" (sub $replicas 1)) }}
+  {{- end }}
+{{- end }}
+
+{{- if and .Values.prometheusRule.enabled (not .Values.serviceMonitor.enabled) }}
+  {{- fail "the alert rules select the ServiceMonitor's job: set serviceMonitor.enabled=true" }}
+{{- end }}
+
+{{- with .Values.httpRoute }}
+  {{- if and .enabled (not (and .parentRefs .hostnames)) }}
+    {{- fail "set httpRoute.parentRefs and httpRoute.hostnames: a node answers only to names that it knows" }}
+  {{- end }}
+  {{- if and .enabled $.Values.tls.existingSecret (not .caConfigMap) }}
+    {{- fail "set httpRoute.caConfigMap to a ConfigMap with the ca.crt of tls.existingSecret, so that the gateway can verify the nodes" }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,4 @@
+{{- range .Values.extraResources }}
+---
+{{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}
+{{- end }}

@@ -1,0 +1,68 @@
+{{- define "raftboard.nodePod" }}
+terminationGracePeriodSeconds: 60
+containers:
+  - {{ include "raftboard.overridden" (list . "container" dict) | nindent 4 }}
+{{- $nodes := dict "matchLabels" (include "raftboard.nodeLabels" . | fromYaml) | toJson }}
+affinity:
+  podAntiAffinity:
+    {{- if .Values.requireSeparateHosts }}
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - {topologyKey: kubernetes.io/hostname, labelSelector: {{ $nodes }}}
+    {{- end }}
+    preferredDuringSchedulingIgnoredDuringExecution:
+      {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+      - weight: 100
+        podAffinityTerm: {topologyKey: {{ . }}, labelSelector: {{ $nodes }}}
+      {{- end }}
+{{- end }}
+
+{{- define "raftboard.statefulSet" }}
+{{- $stopped := .Values.maintenance.enabled }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  annotations:
+    # The check against scaling down reads this, because spec.replicas is 0 during maintenance.
+    raftboard/members: {{ quote .Values.replicas }}
+spec:
+  replicas: {{ $stopped | ternary 0 .Values.replicas }}
+  serviceName: {{ include "raftboard.name" . }}-peers
+  # No node is ready without the others, so an ordered start would never get past the first.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  # DNS caches should forget a pod's old address before the next pod stops.
+  minReadySeconds: 30
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: {{ .Values.persistence.retention.whenDeleted }}
+    whenScaled: {{ .Values.persistence.retention.whenScaled }}
+  selector:
+    matchLabels: {{ include "raftboard.nodeLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{ include "raftboard.nodeLabels" . | nindent 8 }}
+    spec: {{ include "raftboard.overridden" (list . "podSpec" (include "raftboard.nodePod" . | fromYaml)) | nindent 6 }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.persistence.size }}}
+{{- end }}
+{{- include "raftboard.resource" (list . "statefulSet" "") }}
+
+{{- define "raftboard.podDisruptionBudget" }}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+spec:
+  # A budget computed from the number of nodes can reach 0, which blocks every drain.
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{ include "raftboard.nodeLabels" . | nindent 6 }}
+{{- end }}
+{{- include "raftboard.resource" (list . "podDisruptionBudget" "") }}

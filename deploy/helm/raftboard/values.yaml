@@ -1,0 +1,75 @@
+# No image is published. Build one from deploy/Dockerfile and name it here.
+image:
+  repository: ""
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # names of Secrets
+
+# 1, 3, 5 or 7. Before you lower it, remove the last nodes with `raftboard node remove`.
+replicas: 3
+# Set this to the new value of replicas to confirm that you have removed them.
+confirmScaleDownTo: 0
+# If false, the scheduler prefers separate hosts but does not insist on them.
+requireSeparateHosts: false
+clusterDomain: cluster.local
+
+resources:
+  cpu: 500m # a request without a limit, because throttling delays heartbeats
+  memory: 2Gi # request and limit, in Mi or Gi; GOMEMLIMIT is 80 % of it
+
+persistence:
+  # Kubernetes does not let an upgrade change size or storageClass.
+  size: 10Gi
+  storageClass: "" # empty: the cluster's default
+  retention: # Retain or Delete
+    whenDeleted: Retain
+    whenScaled: Retain
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. You need one with Argo CD or `helm template`.
+  # Without it the chart creates an authority once, and issues a new certificate at every upgrade.
+  existingSecret: ""
+  days: 730
+  extraDNSNames: []
+  extraIPs: []
+
+# More variables for the nodes. Every flag of `raftboard serve` has one, such as RAFTBOARD_LOG_LEVEL.
+env: {}
+
+# For commands that need a stopped node.
+maintenance:
+  enabled: false # stops every node and keeps the volumes
+  command: "" # runs once in a Job, such as "recover --dry-run"
+  ordinal: null # the number of the pod whose volume the command gets
+
+# Only nodes may reach the Raft port. The admin port has no authentication, so only adminFrom may reach it.
+networkPolicy:
+  enabled: true
+  adminFrom:
+    - podSelector: {}
+    - namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: monitoring}
+
+# These two need the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+prometheusRule:
+  enabled: false
+  docsURL: docs # where your copy of the manual is, for the links to runbooks
+
+# A ConfigMap for Grafana's dashboard sidecar. One dashboard covers all releases.
+grafanaDashboard:
+  enabled: false
+
+# This needs Gateway API 1.4 and a gateway that supports BackendTLSPolicy.
+httpRoute:
+  enabled: false
+  parentRefs: []
+  hostnames: []
+  caConfigMap: "" # with tls.existingSecret: a ConfigMap that holds ca.crt
+
+# Changes to any resource, as NAME: {merge: {...}, patch: [...]}. See docs/kubernetes.md.
+overrides: {}
+
+# More manifests, as objects or strings. They may use templates.
+extraResources: []

@@ -1,0 +1,92 @@
+//go:build deploy
+
+package containers
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// helm runs lint or template on the chart, without any cluster.
+func helm(values string, args ...string) (string, error) {
+	cmd := exec.Command("helm", append(args, "../../helm/raftboard", "--kubeconfig", os.DevNull, "--namespace", "agents",
+		"--set", "image.repository=image,image.tag=1", "--values", "-")...)
+	cmd.Stdin = strings.NewReader(values)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// exampleValues returns the first YAML block of a page.
+func exampleValues(t *testing.T, page string) string {
+	_, rest, _ := strings.Cut(readFile(t, "../../../docs/"+page), "```yaml\n")
+	values, _, _ := strings.Cut(rest, "```")
+	return values
+}
+
+func TestTheChartPassesLint(t *testing.T) {
+	if out, err := helm(exampleValues(t, "monitoring.md"), "lint", "--strict"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+func TestValuesReachTheManifests(t *testing.T) {
+	for _, c := range []struct{ values, want, unwanted string }{
+		{"", `"podManagementPolicy":"Parallel" "publishNotReadyAddresses":true "maxUnavailable":1 {"port":8973}
+			"livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/livez" "readinessProbe":{"httpGet":{"path":"/readyz"`, "coreos gateway grafana"},
+		{exampleValues(t, "kubernetes.md"), `"type":"LoadBalancer" "nodeSelector":{"disk":"ssd"} ["serve","--log-level=debug"]`, ""},
+		{exampleValues(t, "monitoring.md"), `ServiceMonitor "release":"prometheus" main/docs/full-disk.md $labels.instance
+			up{job=\"x-raftboard-peers\",namespace=\"agents\"}`, `job=\"raftboard\"`},
+		{"{resources: {memory: 1000Mi}, env: {A: 1000000, B: false}, persistence: {storageClass: fast, retention: {whenDeleted: Delete}}}",
+			`"800MiB" "limits":{"memory":"1000Mi"} "value":"1000000" "value":"false" "storageClassName":"fast" "whenDeleted":"Delete"`, ""},
+		{"{tls: {existingSecret: mine}, networkPolicy: {adminFrom: []}}", `"secretName":"mine"`, `"kind":"Secret" {"port":8973}`},
+		{"httpRoute: {enabled: true, parentRefs: [{name: gate}], hostnames: [a.example, b.example]}",
+			`HTTPRoute "hostname":"x-raftboard.agents.svc.cluster.local" "RAFTBOARD_HTTP_HOST","value":"a.example,b.example"`, ""},
+		{`extraResources: [{kind: A, metadata: {name: "{{ .Release.Name }}-a"}}, "kind: {{ upper .Release.Name }}"]`, `"x-a" "kind":"X"`, ""},
+		{`overrides: {peerService: {merge: {spec: {publishNotReadyAddresses: false, list: [a, b, c], one: [a]}}, patch: [
+			{op: remove, path: /spec/list/0}, {op: add, path: /spec/list/1, value: d}, {op: replace, path: /spec/list/2, value: e},
+			{op: remove, path: /spec/one/0}, {op: add, path: /spec/one/-, value: f}, {op: remove, path: /spec/clusterIP},
+			{op: add, path: /spec/ports/1/a~1b~0, value: 0}]}}`,
+			`"publishNotReadyAddresses":false "list":["b","d","e"] "one":["f"] "a/b~":0`, "clusterIP"},
+	} {
+		out, err := helm(c.values, "template", "x")
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", c.values, err, out)
+		}
+		var manifests strings.Builder
+		for document := range strings.SplitSeq(out, "\n---\n") {
+			if err := json.NewEncoder(&manifests).Encode(decode[any](t, document)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		wantText(t, manifests.String(), strings.Fields(c.want)...)
+		for text := range strings.FieldsSeq(c.unwanted) {
+			if strings.Contains(manifests.String(), text) {
+				t.Errorf("the values %s render %s", c.values, text)
+			}
+		}
+	}
+}
+
+func TestTheChartRefusesBadValues(t *testing.T) {
+	for _, c := range [][2]string{
+		{"replica: 5", "'replica' not allowed"},
+		{"replicas: 2", "/replicas"},
+		{"resources: {memory: 1.5Gi}", "/resources/memory"},
+		{"{replicas: 5, confirmScaleDownTo: 3}", "set it to 0"},
+		{"maintenance: {command: recover, ordinal: 0}", "needs maintenance.enabled"},
+		{"maintenance: {enabled: true, command: recover}", "set maintenance.ordinal"},
+		{"{maintenance: {enabled: true}, persistence: {retention: {whenScaled: Delete}}}", "would delete every volume"},
+		{"prometheusRule: {enabled: true}", "set serviceMonitor.enabled"},
+		{"httpRoute: {enabled: true}", "set httpRoute.parentRefs"},
+		{"overrides: {deployment: {}}", "deployment"},
+		{"overrides: {service: {patch: [{op: remove, path: /spec/ports/2}]}}", "/spec/ports/2 does not exist"},
+		{"overrides: {service: {patch: [{op: add, path: /spek/type, value: a}]}}", "/spek/type does not exist"},
+	} {
+		if out, err := helm(c[0], "template", "x"); err == nil || !strings.Contains(out, c[1]) {
+			t.Errorf("%s: want a refusal with %q, got %v: %.500s", c[0], c[1], err, out)
+		}
+	}
+}

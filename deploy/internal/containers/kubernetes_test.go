@@ -1,0 +1,72 @@
+//go:build deploy
+
+package containers
+
+import (
+	"strings"
+	"testing"
+
+	"raftboard/deploy/internal/machines"
+)
+
+const (
+	kubernetesPage = "docs/kubernetes.md"
+	helmUpgrade    = "helm upgrade raftboard deploy/helm/raftboard --reuse-values "
+)
+
+// installChart starts a control plane, and follows the page up to the first token.
+func installChart(t *testing.T) *kubelet {
+	k := &kubelet{site: newSite(t), hosts: map[string]*machines.Machine{}, ready: map[string]bool{}}
+	// Shorter waits save minutes, and leave the nodes less time to learn each other's new addresses.
+	k.run(`control-plane
+		sed -i -e 's/^env: {}/env: {RAFTBOARD_DRAIN_DELAY: 100ms}/' \
+			-e 's/^overrides: {}/overrides: {statefulSet: {merge: {spec: {minReadySeconds: 0}}}}/' deploy/helm/raftboard/values.yaml
+		export RAFTBOARD_ENDPOINTS=raftboard.agents.svc.cluster.local:8970 RAFTBOARD_TIMEOUT=1m`)
+	k.reconcile = k.syncPods
+	wantText(t, k.follow(kubernetesPage, "Install"), "Succeeded")
+	k.follow(kubernetesPage, "The first token and the dashboard")
+	return k
+}
+
+func TestTheChartInstallsUpgradesAndRecovers(t *testing.T) {
+	t.Parallel()
+	k := installChart(t)
+	addresses := map[string]string{}
+	for pod, host := range k.hosts {
+		k.checkAccess(host.Name, pod)
+		addresses[pod] = host.Address
+	}
+	// The API server refuses this upgrade if the chart's version has leaked into an immutable field.
+	k.run("sed -i 's/^version: .*/version: 99.0.0+next/' deploy/helm/raftboard/Chart.yaml")
+	k.whileWriting(func() { k.follow(kubernetesPage, "Upgrade") })
+	for pod, host := range k.hosts {
+		if host.Address == addresses[pod] {
+			t.Errorf("the upgrade did not replace %s", pod)
+		}
+	}
+	k.follow(kubernetesPage, "Back up")
+	k.run("raftboard snapshot inspect board.snap")
+	wantText(t, k.follow(kubernetesPage, "Recover from a lost majority"), "NODE raftboard-1", `"data-raftboard-2" deleted`)
+	k.checkWrites()
+}
+
+func TestTheChartChangesMembersOnlyOnPurpose(t *testing.T) {
+	t.Parallel()
+	k := installChart(t)
+	k.refuses("kubectl run unrestricted --image none --dry-run=server", "violates PodSecurity")
+	k.refuses(helmUpgrade+"--set replicas=1", "confirmScaleDownTo=1")
+	k.follow(kubernetesPage, "Replace a lost volume")
+	k.awaitThreeVoters()
+	k.follow(kubernetesPage, "Scale down")
+	k.follow(kubernetesPage, "Scale up")
+	k.awaitThreeVoters()
+	for _, service := range []string{"raftboard", "raftboard-peers"} {
+		selected := k.run("kubectl get pods -o name -l $(kubectl get service " + service + " -o wide --no-headers | awk '{print $NF}')")
+		if len(strings.Fields(selected)) != 3 {
+			t.Errorf("the Service %s selects %q", service, selected)
+		}
+	}
+	k.run(helmUpgrade + "--set maintenance.enabled=true,grafanaDashboard.enabled=true,requireSeparateHosts=true,image.pullSecrets={registry}")
+	k.run(`kubectl get configmap -l grafana_dashboard=1 -o 'jsonpath={.items[0].data.raftboard\.json}' | cmp - deploy/helm/raftboard/files/dashboard.json`)
+	k.refuses(helmUpgrade+"--set maintenance.enabled=false,replicas=1", "from 3 to 1")
+}

@@ -1,0 +1,222 @@
+# Each case is healthy for 20 minutes, and then has the fault. Its alert must fire on time, and not a minute sooner.
+rule_files: [../../../helm/raftboard/files/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="raftboard",instance="n1"}', values: 1x19 0x60}
+      - {series: 'raftboard_raft_is_leader{job="raftboard",instance="n1"}', values: 1x19 stale}
+      - {series: 'up{job="raftboard",instance="n2"}', values: 1x80}
+      - {series: 'raftboard_raft_is_leader{job="raftboard",instance="n2"}', values: 0x80}
+    alert_rule_test:
+      - {alertname: RaftboardNoLeader, eval_time: 20m}
+      - alertname: RaftboardNoLeader
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard}
+            exp_annotations:
+              summary: No node reports that it leads. Without a leader the cluster accepts no writes.
+              runbook_url: docs/lost-majority.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="raftboard",instance="n1"}', values: 1x19 stale}
+    alert_rule_test:
+      - {alertname: RaftboardNotScraped, eval_time: 24m}
+      - alertname: RaftboardNotScraped
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard}
+            exp_annotations:
+              summary: Prometheus finds no node to scrape.
+              runbook_url: docs/monitoring.md#no-metrics
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="raftboard",instance="n1"}', values: 1x19 0x60}
+    alert_rule_test:
+      - {alertname: RaftboardNodeDown, eval_time: 24m}
+      - alertname: RaftboardNodeDown
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 does not answer.
+              runbook_url: docs/replace-node.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_ready{job="raftboard",instance="n1"}', values: 1x19 0x60}
+    alert_rule_test:
+      - {alertname: RaftboardNodeNotReady, eval_time: 24m}
+      - alertname: RaftboardNodeNotReady
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 runs but is not ready.
+              runbook_url: docs/monitoring.md#a-node-is-not-ready
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_raft_voters{job="raftboard",instance="n1"}', values: 1x11 5x68}
+      - {series: 'raftboard_raft_voters_reachable{job="raftboard",instance="n1"}', values: 1x11 4x7 3x60}
+    alert_rule_test:
+      - {alertname: RaftboardQuorumAtRisk, eval_time: 11m} # a cluster of one is a choice
+      - {alertname: RaftboardQuorumAtRisk, eval_time: 29m}
+      - alertname: RaftboardQuorumAtRisk
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard}
+            exp_annotations:
+              summary: The cluster stops if one more voter fails.
+              runbook_url: docs/replace-node.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_raft_peer_lag_entries{job="raftboard",instance="n1",peer="n2"}', values: 2048x19 2049x60}
+    alert_rule_test:
+      - {alertname: RaftboardFollowerLagging, eval_time: 29m}
+      - alertname: RaftboardFollowerLagging
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, peer: n2}
+            exp_annotations:
+              summary: Node n2 is far behind the leader.
+              runbook_url: docs/monitoring.md#a-slow-or-unstable-cluster
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_raft_term{job="raftboard",instance="n1"}', values: 1x19 2+1x60}
+    alert_rule_test:
+      - {alertname: RaftboardFrequentElections, eval_time: 27m}
+      - alertname: RaftboardFrequentElections
+        eval_time: 28m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: The cluster held more than seven elections in 15 minutes.
+              runbook_url: docs/monitoring.md#a-slow-or-unstable-cluster
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_disk_sync_duration_seconds_sum{job="raftboard",instance="n1"}', values: 0+9x19 221+50x60}
+      - {series: 'raftboard_disk_sync_duration_seconds_count{job="raftboard",instance="n1"}', values: 0+100x80}
+    alert_rule_test:
+      - {alertname: RaftboardSlowDisk, eval_time: 29m}
+      - alertname: RaftboardSlowDisk
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 takes over 100 ms on average to sync its log.
+              runbook_url: docs/monitoring.md#a-slow-or-unstable-cluster
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_disk_free_bytes{job="raftboard",instance="n1"}', values: 1200000000x19 1100000000x60}
+      - {series: 'raftboard_disk_required_bytes{job="raftboard",instance="n1"}', values: 100000000x80}
+    alert_rule_test:
+      - {alertname: RaftboardDiskLow, eval_time: 24m}
+      - alertname: RaftboardDiskLow
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 has less than 1 GiB left before it refuses writes.
+              runbook_url: docs/full-disk.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_disk_free_bytes{job="raftboard",instance="n1"}', values: 100x19 99x60}
+      - {series: 'raftboard_disk_required_bytes{job="raftboard",instance="n1"}', values: 100x80}
+    alert_rule_test:
+      - {alertname: RaftboardDiskFull, eval_time: 20m}
+      - alertname: RaftboardDiskFull
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 refuses writes for lack of disk space.
+              runbook_url: docs/full-disk.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard",instance="n1"}', values: 1210740x80}
+    alert_rule_test:
+      - {alertname: RaftboardCertificateExpiring, eval_time: 24m}
+      - alertname: RaftboardCertificateExpiring
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: The certificate of node n1 has less than 14 days left.
+              runbook_url: docs/rotate-certificates.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_tls_ca_expiry_timestamp_seconds{job="raftboard",instance="n1"}', values: 2593140x80}
+    alert_rule_test:
+      - {alertname: RaftboardAuthorityExpiring, eval_time: 24m}
+      - alertname: RaftboardAuthorityExpiring
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: The certificate authority of node n1 has less than 30 days left.
+              runbook_url: docs/rotate-certificates.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_build_info{job="raftboard",instance="n1",version="1"}', values: 1x80}
+      - {series: 'raftboard_build_info{job="raftboard",instance="n2",version="1"}', values: 1x19 stale}
+      - {series: 'raftboard_build_info{job="raftboard",instance="n2",version="2"}', values: _x20 1x60}
+    alert_rule_test:
+      - {alertname: RaftboardMixedVersions, eval_time: 79m}
+      - alertname: RaftboardMixedVersions
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: The nodes have run different versions for an hour.
+              runbook_url: docs/upgrade.md
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_fullest_board_ratio{job="raftboard",instance="n1"}', values: 0.79x19 0.8x60}
+    alert_rule_test:
+      - {alertname: RaftboardBoardNearlyFull, eval_time: 24m}
+      - alertname: RaftboardBoardNearlyFull
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: A board has reached 80 % of its size limit. `raftboard status` names it.
+              runbook_url: docs/queue.md#keeping-the-board-from-filling-up
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_claims{job="raftboard",instance="n1",board="b",state="parked"}', values: 0x19 1x60}
+      - {series: 'raftboard_claims{job="raftboard",instance="n1",board="b",state="free"}', values: 9x80}
+    alert_rule_test:
+      - {alertname: RaftboardItemsParked, eval_time: 34m}
+      - alertname: RaftboardItemsParked
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: info, job: raftboard, board: b}
+            exp_annotations:
+              summary: Board b has parked items that need a person.
+              runbook_url: docs/monitoring.md#work-is-stuck
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_claims_expired_total{job="raftboard",instance="n1",board="b"}', values: 0+1x19 39+20x60}
+    alert_rule_test:
+      - {alertname: RaftboardLeasesExpiring, eval_time: 29m}
+      - alertname: RaftboardLeasesExpiring
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, board: b}
+            exp_annotations:
+              summary: Workers on board b keep losing their leases.
+              runbook_url: docs/monitoring.md#work-is-stuck
