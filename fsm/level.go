@@ -50,6 +50,8 @@ func needsLevel2(c *boardpb.Command) bool {
 		return o.Claim.GetConfirmMs() != 0
 	case *boardpb.Command_ClaimNext:
 		return o.ClaimNext.GetConfirmMs() != 0
+	case *boardpb.Command_LoopClose:
+		return o.LoopClose.GetAbandoned()
 	case *boardpb.Command_FileWait:
 		return o.FileWait.GetStay() || o.FileWait.GetResume()
 	case *boardpb.Command_PhaseComplete:

@@ -301,7 +301,7 @@ func (s *script) operation(cmd *boardpb.Command, c *call) {
 	case "keepalive":
 		cmd.Op = &boardpb.Command_LoopKeepalive{LoopKeepalive: s.keepalive(c)}
 	case "loop.close":
-		cmd.Op = &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: s.loopID(c.maybe())}}
+		cmd.Op = &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Abandoned: c.opt("abandoned") != "", Loop: s.loopID(c.maybe())}}
 	case "txn":
 		cmd.Op = &boardpb.Command_Txn{Txn: s.txn(c)}
 	case "report_conflict":

@@ -179,6 +179,7 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		} else {
 			r.Rev = x.Head()
 			phase.Audit(x, c, r)
+			board.CountLateHolder(x, r)
 		}
 		board.LeaveClosedUnchanged(x)
 		m.commit(x, nil)
@@ -199,6 +200,7 @@ func (m *machine) once(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 		board.Remember(x, r, hash)
 	}
 	board.Touch(x, r)
+	board.CountLateHolder(x, r)
 	board.LeaveClosedUnchanged(x)
 	m.commit(x, m.rest)
 	return r

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -57,9 +58,13 @@ func (s *service) fileStatus(ctx context.Context, c *boardpb.Command) *boardpb.F
 
 func members(b *state.Board, answer *wirepb.ReadResponse) {
 	out := &wirepb.MembersAnswer{}
-	for _, row := range files.Members(b) {
-		out.Members = append(out.Members, &wirepb.MemberRow{Member: row.Member, NotifyUnwired: row.NotifyUnwired, ToolsUnwired: row.ToolsUnwired,
-			LastSeenWallMs: row.LastSeenWallMs})
+	for _, row := range files.Participants(b) {
+		one := &wirepb.MemberRow{Member: row.Member, NotifyUnwired: row.NotifyUnwired, ToolsUnwired: row.ToolsUnwired,
+			LastSeenWallMs: row.LastSeenWallMs, OpenLoops: row.OpenLoops}
+		if e := row.LastChange; e != nil {
+			one.LastAction, one.LastKey = strings.ToLower(strings.TrimPrefix(e.Kind.String(), "KIND_")), e.Key
+		}
+		out.Members = append(out.Members, one)
 	}
 	answer.Answer = &wirepb.ReadResponse_Members{Members: out}
 }

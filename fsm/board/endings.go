@@ -12,6 +12,9 @@ import (
 // toldWithoutIdentity stands in for the idempotency key of a command that has none.
 const toldWithoutIdentity = "-"
 
+// countedNotTold is in ToldKey when the holder was counted as alive, and has yet to be told.
+const countedNotTold = "(counted)"
+
 // tellEndings returns the lost leases that the answer to this command reports, and notes that in the
 // loop, which must be a copy. Commands without a seq cannot acknowledge anything, so only the first of
 // them and its retries report an ending. The ending stays in the loop all the same: the process that keeps
@@ -25,7 +28,7 @@ func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	loop.Untold = slices.Clone(loop.Untold)
 	for i, e := range loop.Untold {
 		switch e.ToldKey {
-		case "":
+		case "", countedNotTold:
 			countHeard(x, e)
 			loop.Untold[i] = state.CloneEnded(e)
 			loop.Untold[i].ToldKey = cmp.Or(c.IdempotencyKey, toldWithoutIdentity)
@@ -39,16 +42,62 @@ func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 
 // notToldYet leaves out the endings that a command without a seq has reported.
 func notToldYet(endings []*boardpb.Ended) []*boardpb.Ended {
-	return slices.DeleteFunc(slices.Clone(endings), func(e *boardpb.Ended) bool { return e.ToldKey != "" })
+	return slices.DeleteFunc(slices.Clone(endings), func(e *boardpb.Ended) bool { return e.ToldKey != "" && e.ToldKey != countedNotTold })
 }
 
 // countHeard counts a holder that hears of an expiry for the first time. It was alive, so its lease
 // was too short.
 func countHeard(x *state.Txn, e *boardpb.Ended) {
-	if e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED && e.ToldSeq == 0 && e.ToldKey == "" {
+	if isUncountedExpiry(e) && !x.Command().GetLoopClose().GetAbandoned() {
 		x.Counters().LateRenewals++
 		x.Use(e.Key, func(u *boardpb.Usage) { u.Heard++ })
 	}
+}
+
+func isUncountedExpiry(e *boardpb.Ended) bool {
+	return e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED && e.ToldSeq == 0 && e.ToldKey == ""
+}
+
+// CountLateHolder counts the holders of expired leases who come back in other ways than by a command in their
+// living loop: with a keepalive, to close the loop, after it has ended, or with only the old generation.
+func CountLateHolder(x *state.Txn, r *boardpb.Result) {
+	if !x.AtLevel(state.Level2) || x.ClosedRev() > 0 {
+		return
+	}
+	switch c := x.Command(); {
+	case c.GetLoopClose() != nil:
+		countAlive(x, cmp.Or(c.GetLoopClose().Loop, c.Loop))
+	case r.Code == boardpb.Code_CODE_LOOP_ENDED:
+		countAlive(x, c.Loop)
+	case c.GetLoopKeepalive() != nil:
+		for _, l := range r.Loops {
+			countAlive(x, l.Loop)
+		}
+	case isFence(r.Code):
+		for _, p := range x.Lease(r.Key).GetPrevious() {
+			if p.Generation == r.YourGeneration {
+				countAlive(x, p.Loop)
+			}
+		}
+	}
+}
+
+// countAlive counts each expiry in one of the caller's loops once.
+func countAlive(x *state.Txn, id string) {
+	l := x.Loop(id)
+	if !slices.ContainsFunc(l.GetUntold(), isUncountedExpiry) || l.Principal != Caller(x) {
+		return
+	}
+	l = state.CloneLoop(l)
+	l.Untold = slices.Clone(l.Untold)
+	for i, e := range l.Untold {
+		if isUncountedExpiry(e) {
+			countHeard(x, e)
+			l.Untold[i] = state.CloneEnded(e)
+			l.Untold[i].ToldKey = countedNotTold
+		}
+	}
+	x.PutLoop(l)
 }
 
 // describeLostLease adds to a refused generation how and when it ended, and what became of the item.

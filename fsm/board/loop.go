@@ -169,7 +169,11 @@ func LoopClose(x *state.Txn, o *boardpb.LoopClose) *boardpb.Result {
 		}
 	}
 	if l = x.Loop(id); l.State != ended {
-		endLoop(x, l, "closed")
+		why := "closed"
+		if o.Abandoned {
+			why = "abandoned"
+		}
+		endLoop(x, l, why)
 	}
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Loop: id}
 }

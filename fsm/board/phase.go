@@ -228,7 +228,7 @@ func explainEscalated(r *boardpb.Result) (message, hint string) {
 		keys = someKeys(r.Overlap)
 	}
 	return fmt.Sprintf("%s of %s wait for a supervisor, in conflict %s; the data is as it was", keys, r.Key, r.Field),
-		"work on the other keys; a supervisor decides with: raftboard phase settle " + r.Field
+		"work on the other keys; the phase can be completed once a supervisor decides with: raftboard phase settle " + r.Field
 }
 
 func checkInputs(inputs []*boardpb.PhaseInput) *boardpb.Result {

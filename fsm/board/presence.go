@@ -1,6 +1,8 @@
 package board
 
 import (
+	"cmp"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -13,20 +15,61 @@ func LastCallWallMs(now interface {
 	return now.Wall() - (now.T() - max(l.LastTMs, l.RenewedTMs))
 }
 
-// markGone notes that a running member has no active loop left, after l has ended. Only a timeout is
-// news for those who wait: single commands open and close loops all the time.
-func markGone(x *state.Txn, l *boardpb.Loop, timedOut bool) {
+// markGone notes that a running member has no active loop left, after l has ended. Only a lost loop is
+// news for those who wait: single commands open and close loops all the time. Subagents that only
+// wait do not keep a lost member alive, and their waits end.
+func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 	m := x.Member(l.Principal)
-	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || !x.AtLevel(state.Level2) || x.AtWork(nil)(m.Name) {
+	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || !x.AtLevel(state.Level2) {
+		return
+	}
+	var waits []*boardpb.Wait
+	var waiting map[string]bool
+	if lost {
+		waits, waiting = orphanedWaits(x, m.Name)
+	}
+	if x.AtWork(waiting)(m.Name) {
 		return
 	}
 	m = state.CloneMember(m)
-	if m.Gone = true; timedOut {
+	if m.Gone = true; lost {
 		m.GoneRev, m.SeenWallMs = x.Rev(), max(m.SeenWallMs, LastCallWallMs(x, l))
 	} else {
 		m.SeenWallMs = x.Wall()
 	}
 	x.PutMember(m)
+	for _, w := range waits {
+		if w.Files == nil { // files.Wake answers the others
+			Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED, Loop: w.Loop})
+		}
+	}
+}
+
+// orphanedWaits returns the waits of a member's orphaned loops, and the loops that they block.
+func orphanedWaits(x *state.Txn, member string) (waits []*boardpb.Wait, blocked map[string]bool) {
+	blocked = map[string]bool{}
+	for _, w := range x.WaitsOf("") {
+		if cmp.Or(w.ActingFor, w.Principal) != member || !Orphaned(x, w.Loop) {
+			continue
+		}
+		waits = append(waits, w)
+		for l := x.Loop(w.Loop); l.GetState() == active && !blocked[l.Id]; l = x.Loop(l.Parent) {
+			blocked[l.Id] = true
+		}
+	}
+	return waits, blocked
+}
+
+// Orphaned tells whether a loop is nested in one that is no longer active.
+func Orphaned(x *state.Txn, id string) bool {
+	seen := map[string]bool{} // an imported board may hold a cycle
+	for l := x.Loop(id); l.GetParent() != "" && !seen[l.Id]; {
+		seen[l.Id] = true
+		if l = x.Loop(l.Parent); l.GetState() != active {
+			return true
+		}
+	}
+	return false
 }
 
 // markAllGone is markGone for a restore, which ends every loop and every wait.

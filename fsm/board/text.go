@@ -13,7 +13,7 @@ import (
 // result has no words, and must say the same when it is given again. Texts to others
 // never hold what an agent wrote (SPEC F-16): keys, names and numbers only.
 func Explain(r *boardpb.Result) *boardpb.Result {
-	if r.Outcome == boardpb.Outcome_OUTCOME_OK && r.Field == FieldUncounted {
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK && strings.HasPrefix(r.Field, FieldUncounted) {
 		explainUncounted(r)
 	}
 	if r.Message != "" || r.Outcome == boardpb.Outcome_OUTCOME_OK {

@@ -9,14 +9,16 @@ import (
 )
 
 // FieldUncounted marks the ok answer to a post of which some part did not count. Result.Got holds the
-// Uncounted flags.
+// Uncounted flags. The words that had no effect follow in Result.Field, so that a retry can name them too.
 const FieldUncounted = "uncounted"
 
-// The parts of a message that can exceed their limits.
+// The parts of a message that can exceed their limits, and a retraction that its author may not make.
 const (
 	UncountedTraces = 1 << iota
 	UncountedCitations
 	UncountedMentions
+	UncountedPlainCitations
+	UncountedRetraction
 )
 
 func explainUncounted(r *boardpb.Result) {
@@ -30,6 +32,34 @@ func explainUncounted(r *boardpb.Result) {
 	if r.Got&UncountedMentions != 0 {
 		parts = append(parts, fmt.Sprintf("the first %d names mentioned", state.MaxMentions))
 	}
-	r.Message = fmt.Sprintf("%s was posted, but only %s count", r.Key, strings.Join(parts, " and "))
-	r.Hint = "post the rest in another message"
+	if r.Got&UncountedPlainCitations != 0 {
+		parts = append(parts, fmt.Sprintf("the first %d citations outside deliberation lines", state.MaxCites))
+	}
+	var problems []string
+	r.Hint = "post a corrected message if you meant it to count"
+	if len(parts) > 0 {
+		problems, r.Hint = []string{"only " + strings.Join(parts, " and ") + " count"}, "post the rest in another message"
+	}
+	if r.Got&UncountedRetraction != 0 {
+		problems = append(problems, "!supersede retracts only your own messages (a supervisor's retracts anybody's), and only on the same desk")
+	}
+	for _, word := range strings.Fields(r.Field)[1:] {
+		problems = append(problems, word+" "+whyIgnored(word))
+	}
+	r.Message = r.Key + " was posted, but " + strings.Join(problems, "; ")
+}
+
+func whyIgnored(word string) string {
+	switch word {
+	case "!propose", "!support", "!defer":
+		return "needs a #topic directly after it"
+	case "!refute":
+		return "needs a #topic and a ^N as its grounds"
+	case "!supersede":
+		return "needs the ^N of the message to retract"
+	}
+	if word[0] == '!' {
+		return "is not a keyword (!propose !support !object !refute !evidence !question !commit !defer !supersede)"
+	}
+	return "names no earlier message"
 }

@@ -88,6 +88,10 @@ type MemberRow struct {
 	NotifyUnwired  bool  // it makes turns with news, and nobody asks for its notices
 	ToolsUnwired   bool  // it runs, and never asked for its tools
 	LastSeenWallMs int64 // its last call in a loop or on a file; 0: not known
+
+	// Only Participants fills these in.
+	OpenLoops  uint32
+	LastChange *boardpb.Event // nil: none is known
 }
 
 // Members lists who works with the board's files, by name: those of the roster too who have not

@@ -92,7 +92,7 @@ func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uin
 	switch {
 	case x.ClosedRev() > 0:
 		return woken(board.WokenStopping)
-	case x.Member(principal).GetState() == ended:
+	case x.Member(principal).GetState() == ended, x.Member(principal).GetGoneRev() > 0 && board.Orphaned(x, loop):
 		return woken(ownEnded)
 	}
 	told := x.FileSeen(loop).GetEndedRev()
@@ -208,5 +208,5 @@ func allWait(x *state.Txn, me string) bool {
 			return false
 		}
 	}
-	return true
+	return !x.AtLevel(state.Level2) || !x.GuestAtWork(waits)
 }

@@ -4087,6 +4087,7 @@ func (x *LoopKeepalive) GetAcknowledge() bool {
 type LoopClose struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Loop          string                 `protobuf:"bytes,1,opt,name=loop,proto3" json:"loop,omitempty"`
+	Abandoned     bool                   `protobuf:"varint,2,opt,name=abandoned,proto3" json:"abandoned,omitempty"` // its process died, and another one closes it: as if it had timed out (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4126,6 +4127,13 @@ func (x *LoopClose) GetLoop() string {
 		return x.Loop
 	}
 	return ""
+}
+
+func (x *LoopClose) GetAbandoned() bool {
+	if x != nil {
+		return x.Abandoned
+	}
+	return false
 }
 
 // Set stores one value. Absent version and overwrite: the key must not exist now.
@@ -12863,9 +12871,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rLoopKeepalive\x125\n" +
 	"\x05loops\x18\x01 \x03(\v2\x1f.raftboard.board.v1.LoopRenewalR\x05loops\x123\n" +
 	"\x06let_go\x18\x02 \x03(\v2\x1c.raftboard.board.v1.LeaseRefR\x05letGo\x12 \n" +
-	"\vacknowledge\x18\x03 \x01(\bR\vacknowledge\"\x1f\n" +
+	"\vacknowledge\x18\x03 \x01(\bR\vacknowledge\"=\n" +
 	"\tLoopClose\x12\x12\n" +
-	"\x04loop\x18\x01 \x01(\tR\x04loop\"\xc1\x02\n" +
+	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x1c\n" +
+	"\tabandoned\x18\x02 \x01(\bR\tabandoned\"\xc1\x02\n" +
 	"\x03Set\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1d\n" +

@@ -174,6 +174,9 @@ func finish(x *state.Txn, p *boardpb.Phase, generation uint64) *boardpb.Result {
 	case p.Owner != board.Caller(x):
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: key, Field: "owner", Holder: p.Owner}
 	}
+	if r := unsettled(x, p); r != nil {
+		return r
+	}
 	data := x.PhaseData(p.Id, p.Version)
 	if missing := lacking(p, data.GetData()); len(missing) > 0 {
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Field: board.FieldExpected, Missing: missing}
@@ -190,6 +193,20 @@ func finish(x *state.Txn, p *boardpb.Phase, generation uint64) *boardpb.Result {
 	x.PutPhase(p)
 	emit(x, boardpb.Kind_KIND_PHASE_COMPLETE, p, p.Version, generation)
 	return nil
+}
+
+// unsettled refuses to complete a phase with an open conflict, because others would build on a disputed value.
+func unsettled(x *state.Txn, p *boardpb.Phase) (r *boardpb.Result) {
+	if !p.Escalated || !x.AtLevel(state.Level2) {
+		return nil
+	}
+	x.OpenConflicts(p.Id, func(c *boardpb.PhaseConflict) {
+		if r == nil {
+			r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_ESCALATED, Key: state.PhaseKey(p.Id),
+				Version: x.PhaseBefore(p.Id).GetVersion(), Field: c.Id, Overlap: few(slices.Clone(c.Overlap))}
+		}
+	})
+	return r
 }
 
 // fresh tells whether a phase was built from completed dependencies as they are now.

@@ -25,6 +25,8 @@ type Said struct {
 	Trace    *boardpb.Trace
 
 	grounds []uint64 // what it cites, without what was taken back
+	invalid bool     // its message was invalidated
+	unsound []uint64 // what it cites that was invalidated, or rests on an invalidated record
 }
 
 // Turn is how many messages an agent wrote.
@@ -81,7 +83,35 @@ func Listen(b *state.Board, desk string, at, window uint64) (room Room, r *board
 		room.At = m.Sequence
 	}
 	room.Said = append(room.Said, takenBack(b, room)...)
+	if len(rows) > 0 && b.Invalidations() > 0 && b.AtLevel(state.Level2) {
+		rev := b.Rev()
+		if at > 0 {
+			rev = cmp.Or(b.Message(at), rows[0]).Message.Rev
+		}
+		markInvalid(b, room.Said, rev)
+	}
 	return room, nil
+}
+
+// markInvalid notes what the invalidations up to a rev mean for each trace.
+func markInvalid(b *state.Board, said []Said, rev uint64) {
+	invalid := func(ref string) bool {
+		v := b.Invalidation(ref)
+		return v != nil && v.Rev <= rev
+	}
+	unsound := map[uint64]bool{}
+	for i, s := range said {
+		said[i].invalid = invalid(state.MessageKey(s.Sequence))
+		for _, n := range s.Trace.Cites {
+			if _, known := unsound[n]; !known {
+				ref := state.MessageKey(n)
+				unsound[n] = invalid(ref) || slices.ContainsFunc(b.Mark(b.EntryByRef(ref)).GetRestsOn(), invalid)
+			}
+			if unsound[n] {
+				said[i].unsound = append(said[i].unsound, n)
+			}
+		}
+	}
 }
 
 const hintLater = "ask about a later message, or leave --at out"
@@ -218,7 +248,7 @@ func withoutRetired(all []Said) (left []Said) {
 	}
 	gone := map[uint64]bool{}
 	for _, s := range all {
-		if slices.ContainsFunc(supersedes[s.Sequence], s.retiredBy) && !planted.Bug("M39") { // the bug: it goes on counting
+		if s.invalid || slices.ContainsFunc(supersedes[s.Sequence], s.retiredBy) && !planted.Bug("M39") { // the bug: it goes on counting
 			gone[s.Sequence] = true
 		} else {
 			left = append(left, s)
@@ -232,7 +262,7 @@ func withoutRetired(all []Said) (left []Said) {
 			continue // it names what it takes back, which grounds nothing
 		}
 		for _, n := range s.Trace.Cites {
-			if !gone[n] {
+			if !gone[n] && !slices.Contains(s.unsound, n) {
 				left[i].grounds = append(left[i].grounds, n)
 			}
 		}

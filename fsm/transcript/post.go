@@ -60,6 +60,14 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 	if r := checkRetractions(x, said); r != nil {
 		return r
 	}
+	var found markers
+	if m.Kind == chat && x.AtLevel(state.Level2) {
+		found = readMarkers(x, said)
+		found.flags |= uncounted
+		if r := found.addCitations(x, m); r != nil {
+			return r
+		}
+	}
 	key := state.MessageKey(x.NextSequence())
 	if r := board.RoomFor(x, key, state.MessageBytes(said)); r != nil {
 		return r
@@ -67,8 +75,8 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 	x.PutMessage(said)
 	tell(x, said, key)
 	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Version: m.Sequence}
-	if uncounted != 0 && x.AtLevel(state.Level2) { // answers are stored
-		r.Field, r.Got = board.FieldUncounted, uncounted
+	if found.flags != 0 || len(found.ignored) > 0 {
+		r.Field, r.Got = strings.Join(append([]string{board.FieldUncounted}, found.ignored...), " "), found.flags
 	}
 	return board.Explain(r)
 }
@@ -95,6 +103,9 @@ func leads(a *boardpb.Actor) bool {
 // resolve finds what a message says to a deliberation, and whom it names. The flags say which limits it exceeds.
 func resolve(x *state.Txn, m *boardpb.Message, given *boardpb.Sidecar) (_ *boardpb.Sidecar, uncounted uint64) {
 	traces := tracesCiting(citeCap+1, m.Content, x.NextSequence())
+	if x.AtLevel(state.Level2) {
+		traces = retractFirstOnly(traces, m.Content, x.NextSequence())
+	}
 	mentions, cut := mentionsIn(m.Content, m.Author.Id, func(alias string) string {
 		if desk := state.DeskOf(alias); x.HasDesk(desk) {
 			return desk

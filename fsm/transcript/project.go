@@ -13,6 +13,7 @@ import (
 
 const (
 	defaultWindow = 30
+	digestsAbove  = 8 // digests that a page has beside its window
 	pageSize      = 512
 	scanLimit     = 2048    // messages looked at for one answer
 	pageBytes     = 1 << 20 // of one answer; a message that is larger travels alone
@@ -68,20 +69,7 @@ func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
 	if q.Window != nil {
 		w.most = int(min(*q.Window, pageSize))
 	}
-	switch {
-	case w.most == 0:
-	case q.Thread > 0:
-		b.Replies(q.Thread, q.Before, func(p *boardpb.Posted) bool {
-			return w.look(p) && (!b.Shows(p) || !q.Raw && p.Message.Kind != chat || w.take(p))
-		})
-		if root := b.Message(q.Thread); w.why == Whole && b.Shows(root) && (q.Before == 0 || q.Thread < q.Before) {
-			w.take(root)
-		}
-	case q.Raw:
-		b.Desk(desk, q.Before, func(p *boardpb.Posted) bool { return w.look(p) && (!b.Shows(p) || w.take(p)) })
-	default:
-		b.Channel(desk, q.Before, func(p *boardpb.Posted) bool { return w.look(p) && (!b.Shows(p) || w.take(p)) })
-	}
+	w.collect(b, q)
 	if w.why == Whole {
 		b.NeedMessages(desk, q.Thread)
 	} else {
@@ -105,7 +93,42 @@ func Project(b *state.Board, q Query) (Page, *boardpb.Result) {
 			page.Oldest = oldest.Digest.From
 		}
 	}
+	if page.Truncated == WindowFull && !q.Raw && b.AtLevel(state.Level2) {
+		page.addDigests(b, q)
+	}
 	return page, nil
+}
+
+// addDigests puts the digests of earlier messages above a full page, which then begins where they do. The
+// default view also gets those beyond a gap. Other pages do not, so that paging returns each row once.
+func (page *Page) addDigests(b *state.Board, q Query) {
+	acrossGap, added := q.Window == nil && q.Before == 0, 0
+	previous := func() uint64 {
+		w := &window{most: 1}
+		w.collect(b, Query{Desk: q.Desk, Thread: q.Thread, Before: page.Oldest})
+		if len(w.found) > 0 {
+			return w.found[0].Message.Sequence
+		}
+		if w.why == Whole {
+			return 0
+		}
+		return w.last
+	}
+	b.SummariesBefore(state.DeskOf(q.Desk), q.Thread, page.Oldest, func(p *boardpb.Posted) bool {
+		adjoins := previous() <= p.Digest.Through
+		if !b.Shows(p) || !adjoins && !acrossGap {
+			return false
+		}
+		if adjoins {
+			page.Oldest = p.Digest.From
+		}
+		page.Rows = slices.Insert(page.Rows, 0, rowOf(b, p))
+		added++
+		return added < digestsAbove
+	})
+	if previous() == 0 {
+		page.Truncated = Whole
+	}
 }
 
 func rowOf(b *state.Board, p *boardpb.Posted) Row {
@@ -121,6 +144,25 @@ type window struct {
 	looked int
 	last   uint64 // the message that was looked at last
 	why    Truncation
+}
+
+// collect fills the window from a conversation.
+func (w *window) collect(b *state.Board, q Query) {
+	desk := state.DeskOf(q.Desk)
+	switch {
+	case w.most == 0:
+	case q.Thread > 0:
+		b.Replies(q.Thread, q.Before, func(p *boardpb.Posted) bool {
+			return w.look(p) && (!b.Shows(p) || !q.Raw && p.Message.Kind != chat || w.take(p))
+		})
+		if root := b.Message(q.Thread); w.why == Whole && b.Shows(root) && (q.Before == 0 || q.Thread < q.Before) {
+			w.take(root)
+		}
+	case q.Raw:
+		b.Desk(desk, q.Before, func(p *boardpb.Posted) bool { return w.look(p) && (!b.Shows(p) || w.take(p)) })
+	default:
+		b.Channel(desk, q.Before, func(p *boardpb.Posted) bool { return w.look(p) && (!b.Shows(p) || w.take(p)) })
+	}
 }
 
 // look counts a message that is looked at, if another one may be.

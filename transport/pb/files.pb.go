@@ -110,7 +110,10 @@ type MemberRow struct {
 	Member         *pb.Member             `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	NotifyUnwired  bool                   `protobuf:"varint,2,opt,name=notify_unwired,json=notifyUnwired,proto3" json:"notify_unwired,omitempty"`        // it makes turns with news, and nobody asks for its notices
 	ToolsUnwired   bool                   `protobuf:"varint,3,opt,name=tools_unwired,json=toolsUnwired,proto3" json:"tools_unwired,omitempty"`           // it runs, and never asked for its tools
-	LastSeenWallMs int64                  `protobuf:"varint,4,opt,name=last_seen_wall_ms,json=lastSeenWallMs,proto3" json:"last_seen_wall_ms,omitempty"` // its last call in a loop or on a file; 0: not known
+	LastSeenWallMs int64                  `protobuf:"varint,4,opt,name=last_seen_wall_ms,json=lastSeenWallMs,proto3" json:"last_seen_wall_ms,omitempty"` // its last write, or call in a loop or on a file; 0: not known
+	OpenLoops      uint32                 `protobuf:"varint,5,opt,name=open_loops,json=openLoops,proto3" json:"open_loops,omitempty"`
+	LastAction     string                 `protobuf:"bytes,6,opt,name=last_action,json=lastAction,proto3" json:"last_action,omitempty"` // the kind of its last change in the feed, such as "append"; "": not known
+	LastKey        string                 `protobuf:"bytes,7,opt,name=last_key,json=lastKey,proto3" json:"last_key,omitempty"`          // what that changed
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -173,6 +176,27 @@ func (x *MemberRow) GetLastSeenWallMs() int64 {
 	return 0
 }
 
+func (x *MemberRow) GetOpenLoops() uint32 {
+	if x != nil {
+		return x.OpenLoops
+	}
+	return 0
+}
+
+func (x *MemberRow) GetLastAction() string {
+	if x != nil {
+		return x.LastAction
+	}
+	return ""
+}
+
+func (x *MemberRow) GetLastKey() string {
+	if x != nil {
+		return x.LastKey
+	}
+	return ""
+}
+
 var File_transport_pb_files_proto protoreflect.FileDescriptor
 
 const file_transport_pb_files_proto_rawDesc = "" +
@@ -180,12 +204,17 @@ const file_transport_pb_files_proto_rawDesc = "" +
 	"\x18transport/pb/files.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x12fsm/pb/files.proto\"\x0e\n" +
 	"\fMembersQuery\"B\n" +
 	"\rMembersAnswer\x121\n" +
-	"\amembers\x18\x01 \x03(\v2\x17.raftboard.v1.MemberRowR\amembers\"\xb6\x01\n" +
+	"\amembers\x18\x01 \x03(\v2\x17.raftboard.v1.MemberRowR\amembers\"\x91\x02\n" +
 	"\tMemberRow\x122\n" +
 	"\x06member\x18\x01 \x01(\v2\x1a.raftboard.board.v1.MemberR\x06member\x12%\n" +
 	"\x0enotify_unwired\x18\x02 \x01(\bR\rnotifyUnwired\x12#\n" +
 	"\rtools_unwired\x18\x03 \x01(\bR\ftoolsUnwired\x12)\n" +
-	"\x11last_seen_wall_ms\x18\x04 \x01(\x03R\x0elastSeenWallMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\x11last_seen_wall_ms\x18\x04 \x01(\x03R\x0elastSeenWallMs\x12\x1d\n" +
+	"\n" +
+	"open_loops\x18\x05 \x01(\rR\topenLoops\x12\x1f\n" +
+	"\vlast_action\x18\x06 \x01(\tR\n" +
+	"lastAction\x12\x19\n" +
+	"\blast_key\x18\a \x01(\tR\alastKeyB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_files_proto_rawDescOnce sync.Once

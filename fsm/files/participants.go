@@ -1,0 +1,45 @@
+package files
+
+import (
+	"cmp"
+	"slices"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// RecentRevs is how far back Participants looks for writers.
+const RecentRevs = 100_000
+
+// Participants lists the members, and as guests all others who hold a loop or wrote recently, by name.
+func Participants(b *state.Board) []MemberRow {
+	rows, places := Members(b), map[string]int{}
+	for i, row := range rows {
+		places[row.Member.Name] = i
+	}
+	seen := func(name string, wallMs int64) *MemberRow {
+		if _, known := places[name]; !known {
+			places[name] = len(rows)
+			rows = append(rows, MemberRow{Member: &boardpb.Member{Name: name}})
+		}
+		row := &rows[places[name]]
+		row.LastSeenWallMs = max(row.LastSeenWallMs, wallMs)
+		return row
+	}
+	b.Loops(func(_ string, l *boardpb.Loop) bool {
+		if l.State != boardpb.LoopState_LOOP_STATE_ENDED {
+			seen(l.Principal, board.LastCallWallMs(b, l)).OpenLoops++
+		}
+		return true
+	})
+	system := board.SystemActor().Principal
+	b.Events(max(b.OldestRev(), b.Rev()-min(b.Rev(), RecentRevs)+1), 0, false, func(e *boardpb.Event) bool {
+		if e.Key != "" && e.Author != "" && e.Author != system && e.Kind != boardpb.Kind_KIND_MENTION {
+			seen(e.Author, e.WallMs).LastChange = e
+		}
+		return true
+	})
+	slices.SortFunc(rows, func(a, b MemberRow) int { return cmp.Compare(a.Member.Name, b.Member.Name) })
+	return rows
+}

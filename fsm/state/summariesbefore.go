@@ -1,0 +1,27 @@
+package state
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// SummariesBefore calls each for the widest summaries of a conversation that end before a message, the
+// last first, until it returns false. A read of an earlier rev gets those that were the widest then.
+func (b *Board) SummariesBefore(desk string, thread, before uint64, each func(p *boardpb.Posted) bool) {
+	var visit func(n uint64) bool
+	visit = func(n uint64) bool {
+		if p := b.Message(n); p != nil {
+			return p.Digest.GetThrough() >= before || each(p)
+		}
+		for _, older := range slices.Backward(b.Today().Message(n).GetDigest().GetReplaces()) {
+			if !visit(older) {
+				return false
+			}
+		}
+		return true
+	}
+	if b.said != nil {
+		summaries(b.said, desk, thread, before, visit)
+	}
+}

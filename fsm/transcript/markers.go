@@ -1,0 +1,139 @@
+package transcript
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// A warning is stored with the answer, so it names only a few short words.
+const (
+	maxIgnoredWords = 4
+	maxIgnoredBytes = 24
+)
+
+// markers is what feature level 2 reads in a message beside its traces.
+type markers struct {
+	cited   []uint64 // the messages that it rests on
+	ignored []string // words that look like markers and have no effect
+	flags   uint64   // board.Uncounted…
+}
+
+// readMarkers finds the citations and the mistakes in a new message.
+func readMarkers(x *state.Txn, said *boardpb.Posted) (found markers) {
+	own, counted := x.NextSequence(), map[uint64]bool{}
+	for _, t := range said.Sidecar.GetTraces() {
+		counted[t.Offset] = true
+	}
+	seen, plain := map[uint64]bool{}, 0
+	state.EachSuperseded(said, func(n uint64) {
+		seen[n] = true // a correction does not rest on what it retracts
+		if !state.MaySupersede(said.Message, x.Message(n).GetMessage()) {
+			found.flags |= board.UncountedRetraction
+		}
+	})
+	eachLine(said.Message.Content, func(at int, line string) {
+		start := skipSpace(line)
+		found.checkKeyword(line[start:], own)
+		inLine, isTrace := 0, counted[uint64(at+start)]
+		for word := range citationWords(line) {
+			switch n, _ := earlier(word[1:], own); {
+			case x.Message(n) == nil && x.RemovalOf(n) == nil:
+				found.ignore(word)
+			case seen[n]:
+			case isTrace && inLine == citeCap:
+				found.flags |= board.UncountedCitations
+			case !isTrace && plain == state.MaxCites:
+				found.flags |= board.UncountedPlainCitations
+			default:
+				seen[n], found.cited = true, append(found.cited, n)
+				if inLine++; !isTrace {
+					plain++
+				}
+			}
+		}
+	})
+	return found
+}
+
+// citationWords yields the words of a line that are a caret and digits.
+func citationWords(line string) func(yield func(string) bool) {
+	return func(yield func(string) bool) {
+		for word, rest := cutWord(line[skipSpace(line):]); word != ""; word, rest = cutWord(rest) {
+			if word[0] != '^' {
+				continue
+			}
+			if _, number := earlier(word[1:], 0); number && !yield(word) {
+				return
+			}
+		}
+	}
+}
+
+// checkKeyword notes a line that begins like a trace, and is none or lacks something.
+func (m *markers) checkKeyword(line string, own uint64) {
+	keyword, rest := cutWord(line)
+	if len(keyword) < 2 || keyword[0] != '!' || keyword[1] > unicode.MaxASCII || !unicode.IsLetter(rune(keyword[1])) {
+		return
+	}
+	if t := traceOf(line, own, 1); t == nil || t.Topic == "" && (t.Kind == propose || t.Kind == support) {
+		m.ignore(keyword)
+	}
+	for word, rest := cutWord(rest); word != "" && strings.Contains("#^>", word[:1]); word, rest = cutWord(rest) {
+		if n, number := earlier(word[1:], own); word[0] == '>' && number && n == 0 {
+			m.ignore(word)
+		}
+	}
+}
+
+func (m *markers) ignore(word string) {
+	word = strings.Map(func(c rune) rune {
+		if c <= ' ' || c > '~' {
+			return '?'
+		}
+		return c
+	}, word[:min(len(word), maxIgnoredBytes)])
+	if len(m.ignored) < maxIgnoredWords && !slices.Contains(m.ignored, word) {
+		m.ignored = append(m.ignored, word)
+	}
+}
+
+// addCitations stores the cited messages like those that the post names itself.
+func (m *markers) addCitations(x *state.Txn, message *boardpb.Message) *boardpb.Result {
+	var refs []string
+	for _, n := range m.cited {
+		refs = append(refs, state.MessageKey(n))
+	}
+	refs, r := board.ResolveCites(x, refs)
+	has := map[string]bool{}
+	for _, ref := range message.Cites {
+		has[ref] = true
+	}
+	for _, ref := range refs {
+		if !has[ref] {
+			has[ref], message.Cites = true, append(message.Cites, ref)
+		}
+	}
+	return r
+}
+
+// retractFirstOnly leaves each !supersede its first ^N; the others are its grounds. If the first names no
+// message, the line is dropped, so that a typing error does not retract the grounds.
+func retractFirstOnly(traces []*boardpb.Trace, content string, own uint64) []*boardpb.Trace {
+	return slices.DeleteFunc(traces, func(t *boardpb.Trace) bool {
+		if t.Kind != supersede {
+			return false
+		}
+		t.Cites = t.Cites[:1]
+		line, _, _ := strings.Cut(content[t.Offset:], "\n")
+		for word := range citationWords(line) {
+			n, _ := earlier(word[1:], own)
+			return n == 0
+		}
+		return false
+	})
+}
