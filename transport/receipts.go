@@ -119,6 +119,24 @@ func (r *receipts) flush(ctx context.Context, propose func(context.Context, *boa
 	all := r.pending
 	r.pending = map[boardID]*reads{}
 	r.mu.Unlock()
+	r.send(ctx, all, propose)
+}
+
+// flushLoop is flush for a board on which a loop has read, so that its wait does not report what it has just seen.
+func (r *receipts) flushLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
+	own := map[boardID]*reads{}
+	r.mu.Lock()
+	for on, p := range r.pending {
+		if on.name == name && slices.ContainsFunc(p.rows, func(row *boardpb.Receipt) bool { return row.Loop == loop }) {
+			own[on] = p
+			delete(r.pending, on)
+		}
+	}
+	r.mu.Unlock()
+	r.send(ctx, own, propose)
+}
+
+func (r *receipts) send(ctx context.Context, all map[boardID]*reads, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
 	boards := make([]boardID, 0, len(all))
 	for on := range all {
 		boards = append(boards, on)

@@ -91,6 +91,9 @@ func (s *service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 		return refused, nil
 	}
 	c.Actor = actor
+	if c.GetFileWait().GetResume() {
+		s.receipts.flushLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
+	}
 	hooked := s.hooks.BeforeWrite != nil && board.Says(c)
 	if n := s.node.Load(); n == nil || !n.IsLeader() || hooked { // where it is proposed it is checked as well
 		if refused := fsm.Check(c); refused != nil {

@@ -15,7 +15,7 @@ import (
 func viewFor(b *state.Board, actor *boardpb.Actor, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	v, refused := view.Render(b, view.Request{Viewer: state.Principal(actor),
 		Everything: state.ReadsEverything(actor),
-		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce})
+		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine})
 	if refused != nil {
 		return board.Explain(refused)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -61,6 +62,11 @@ func (a *app) bench(ctx context.Context, o bench.Options) error {
 	}
 	if o.Binary, err = os.Executable(); err != nil {
 		return err
+	}
+	if o.Dir != "" { // the nodes run in another directory
+		if o.Dir, err = filepath.Abs(o.Dir); err != nil {
+			return err
+		}
 	}
 	if err := o.Validate(); err != nil {
 		return exitcode.Usagef("raftboard bench --help", "%v", err)

@@ -176,6 +176,10 @@ func claimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	switch word.Text {
 	case "held":
 		left.Text, age = render.Duration(row.GetExpiresInMs()), now-l.GetAcquiredTMs()
+		if row.GetFreeInMs() > 0 {
+			left, note = render.Cell{Text: render.Duration(row.GetFreeInMs()), Style: render.Warn}, board.KeptByGrace
+			break
+		}
 		if row.GetExpiresInMs() <= 0 {
 			left, word = render.Cell{Text: "expired", Style: render.Bad}, render.Cell{Text: "expired", Style: render.Bad}
 		} else if 4*row.GetExpiresInMs() < l.GetDurationMs() {

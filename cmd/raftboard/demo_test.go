@@ -110,3 +110,13 @@ func TestAnInterruptedDemoLeavesNothingBehind(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDashboardDemoEndsWellOnAnInterrupt(t *testing.T) {
+	t.Parallel()
+	b := launch(t, "demo", "--ui", "--workers", "2")
+	b.says("open the dashboard at http://127.")
+	b.signal(syscall.SIGINT)
+	if status := b.ends(); status != 0 {
+		t.Errorf("exit status %d, want 0", status)
+	}
+}

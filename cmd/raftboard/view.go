@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -44,7 +45,8 @@ func (a *app) viewCommand() *cobra.Command {
 				return refused(err)
 			}
 			if answer.GetText() == "" && !a.out.Machine() {
-				a.warn("nothing to show: what you wrote is left out")
+				a.warn("nothing to show: %s", whyEmpty(ctx, b, q, a.readingAt(at)))
+				a.sayRev(read.Rev)
 			}
 			return a.out.Print(render.View{Text: answer.GetText(), Names: answer.GetShown(),
 				Object: render.From(jsonform.View(read.Rev, answer))})
@@ -53,9 +55,22 @@ func (a *app) viewCommand() *cobra.Command {
 	c.Flags().StringSliceVar(&q.Pinned, "pin", nil, "patterns whose entries come first, at most half the budget in full")
 	c.Flags().Uint32Var(&q.LimitTokens, "limit-tokens", 2000,
 		fmt.Sprintf("the most that the whole text may take, %d to %d; below %d it may hold only the number of entries", view.MinTokens, view.MaxTokens, view.FullTokens))
+	c.Flags().BoolVar(&q.Mine, "mine", false, "also show what you wrote, so that a thread has no gaps")
 	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags around the text")
 	c.Flags().Uint64Var(&at, "at-rev", 0, "what there was to show right after this rev")
 	return c
+}
+
+// whyEmpty asks for the bare count of a view with the caller's own entries.
+func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts client.ReadOptions) string {
+	all, _, err := b.View(ctx, &wirepb.ViewQuery{Subscribe: q.Subscribe, Pinned: q.Pinned, Mine: true, LimitTokens: view.MinTokens}, opts)
+	switch {
+	case err != nil: // an older node cannot count them
+		return "what you wrote is left out"
+	case all.GetText() == "":
+		return "there is no valid entry here, by you or by others"
+	}
+	return "what you wrote is left out, and others wrote nothing; --mine shows your own"
 }
 
 func (a *app) agentPromptCommand() *cobra.Command {

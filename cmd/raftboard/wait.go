@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,11 +18,12 @@ func (a *app) waitCommand() *cobra.Command {
 	var long time.Duration
 	var after uint64
 	var stay bool
-	c := leaf(verb{use: "wait [PATH|ID|kv:PATTERN|lease:PATTERN|phase:ID|desk:NAME]…", short: "Wait until others changed something, ended, or wait as well",
+	var c *cobra.Command
+	c = leaf(verb{use: "wait [PATH|ID|kv:PATTERN|lease:PATTERN|phase:ID|desk:NAME]…", short: "Wait until others changed something, ended, or wait as well",
 		long: "It ends when another loop changed a file that --loop has not viewed since, at or under a PATH if there is one; when another\n" +
 			"member has ended or is gone, which a loop is told once; when every member waits or has no loop open, so that nobody will change\n" +
-			"anything (unless --stay is given); when the board stops. Of keys, leases, phases and desks the changes by other loops count that come behind --after: name the rev at which you\n" +
-			"read them, and nothing is missed. Nothing is polled. Nothing happened in time: exit 124.",
+			"anything (unless --stay is given); when the board stops. Of keys, leases, phases and desks it reports what others changed since\n" +
+			"the loop was opened, unless a read or a wait of this loop has shown it. Nothing is polled. Nothing happened in time: exit 124.",
 		examples: [2]string{`raftboard wait /shared_memory/report --loop $LOOP --for 5m`, `raftboard wait 'kv:facts/**' phase:research --after 120 --loop $LOOP`},
 		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
@@ -39,7 +42,18 @@ func (a *app) waitCommand() *cobra.Command {
 			key, release := a.conn.ReserveKey()
 			defer release()
 			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after, Stay: stay}
-			r, err := settled(l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
+			op.Resume = (after > 0 || !c.Flags().Changed("after")) && slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, ":") })
+			send := func() (*boardpb.Result, error) {
+				return l.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}})
+			}
+			r, err := send()
+			if op.Resume && client.CodeOf(err) == boardpb.Code_CODE_NOT_ACTIVE {
+				if op.Resume = false; after == 0 {
+					a.warn("warning: below feature level 2, only changes from now on count; give --after to miss none")
+				}
+				r, err = send()
+			}
+			r, err = settled(r, err)
 			if ctx.Err() != nil {
 				a.waitNoMore(ctx, l, key, nil)
 			}
@@ -52,7 +66,7 @@ func (a *app) waitCommand() *cobra.Command {
 			return a.printResult(r, r.GetFile().GetText())
 		}})
 	c.Flags().DurationVar(&long, "for", client.MaxNewsWait, "how long, as far as the board allows: max_file_wait_ms; 0 answers at once")
-	c.Flags().Uint64Var(&after, "after", 0, "rev up to which you know what is no file; 0: up to now")
+	c.Flags().Uint64Var(&after, "after", 0, "report changes after this rev, which a read with --loop prints; 0 is now")
 	c.Flags().BoolVar(&stay, "stay", false, "keep waiting when nobody is at work, for members that come later")
 	return c
 }

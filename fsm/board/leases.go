@@ -252,6 +252,9 @@ func EndedFor(b *state.Board, loop, principal string) []*boardpb.Ended {
 
 // FreeIn is the board time until the delay of an item ends, or 0 if it has none.
 func FreeIn(b *state.Board, l *boardpb.Lease) int64 {
+	if l.State == held { // the grace after an election delays a lapsed lease in the same way
+		return state.GraceLeft(b.Cluster(), EffectiveExpiry(l, b.Loop(l.Loop)), b.T())
+	}
 	if l.State != free || l.FreeTMs == 0 {
 		return 0
 	}

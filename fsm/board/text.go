@@ -37,6 +37,9 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	return r
 }
 
+// KeptByGrace describes a lease whose time is up and that nobody else can take yet.
+const KeptByGrace = "kept until the grace after the election ends"
+
 // namedInText bounds the keys that a text names; the answer has them all.
 const namedInText = 8
 
@@ -49,6 +52,9 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 	case boardpb.Outcome_OUTCOME_NOT_SEEN:
 		return explainNotSeen(r)
 	case boardpb.Outcome_OUTCOME_HELD:
+		if r.RetryAfterMs > 0 {
+			return fmt.Sprintf("%s is held by %s (generation %d): %s, in %s", r.Key, r.Holder, r.Generation, KeptByGrace, span(r.RetryAfterMs)), "try again then"
+		}
 		return fmt.Sprintf("%s is held by %s (generation %d, %s left)", r.Key, r.Holder, r.Generation, span(r.ExpiresInMs)),
 			"take other work with claim_next, or try again when the time is up"
 	case boardpb.Outcome_OUTCOME_DONE:

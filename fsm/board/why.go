@@ -21,6 +21,14 @@ type WhyRow struct {
 	Command string
 }
 
+// WithGrace corrects the row of a held lease that only the grace after an election keeps.
+func (row WhyRow) WithGrace(b *state.Board, l *boardpb.Lease) WhyRow {
+	if left := FreeIn(b, l); left > 0 {
+		row.About, row.EndsIn = row.About+", "+KeptByGrace, left
+	}
+	return row
+}
+
 // The bounds of an explanation: it fits a screen.
 const whyReaders, whyCiting, whyWaiting = 3, 3, 3
 
@@ -86,7 +94,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		rows = append(rows, WhyRow{What: "held", Who: l.Owner, Since: l.AcquiredWallMs, EndsIn: max(1, l.ExpiresTMs-b.T()),
 			About:   fmt.Sprintf("generation %d, attempt %d, loop %s%s", l.Generation, l.Attempts, l.Loop, label),
-			Command: fmt.Sprintf("raftboard release %s --force --reason TEXT", key)})
+			Command: fmt.Sprintf("raftboard release %s --force --reason TEXT", key)}.WithGrace(b, l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
 			Command: "raftboard reopen " + key})

@@ -29,7 +29,7 @@ func wait(x *state.Txn, o *boardpb.FileWait) *boardpb.Result {
 	if pattern := x.Undeclared(o); pattern != "" { // it would wait in vain
 		return &boardpb.Result{Code: boardpb.Code_CODE_UNDECLARED_NAMESPACE, Key: pattern}
 	}
-	r := newsOf(x, loop, board.Caller(x), o, known)
+	r := newsOf(x, loop, board.Caller(x), o, known, false)
 	switch {
 	case r != nil:
 	case !o.Stay && allWait(x, loop):
@@ -56,7 +56,7 @@ func Wake(x *state.Txn) {
 			if !news && !x.Touches(w) {
 				continue
 			}
-			if r := newsOf(x, w.Loop, principalOf(w), w.Files, x.Head()); r != nil {
+			if r := newsOf(x, w.Loop, principalOf(w), w.Files, x.Head(), true); r != nil {
 				board.Conclude(x, w, r)
 			}
 		}
@@ -88,7 +88,7 @@ func woken(why string) *boardpb.Result {
 
 // newsOf is what a loop that waits is told, or nil: ids, names and refs, and nothing of what was
 // written (SPEC SM-41). What it watches beside files it knows up to a rev.
-func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uint64) *boardpb.Result {
+func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uint64, waited bool) *boardpb.Result {
 	switch {
 	case x.ClosedRev() > 0:
 		return woken(board.WokenStopping)
@@ -98,7 +98,7 @@ func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uin
 	told := x.FileSeen(loop).GetEndedRev()
 	names, gone, last := leftBetween(x, principal, told, x.Rev())
 	files := unseenOf(x, loop, o.Watch)
-	refs, all := x.Changes(o, loop, known, x.Rev())
+	refs, all := changesFor(x, loop, o, known, waited)
 	if len(names)+len(gone)+len(files)+len(refs) == 0 && all {
 		return nil
 	}
@@ -111,11 +111,43 @@ func newsOf(x *state.Txn, loop, principal string, o *boardpb.FileWait, known uin
 	return r
 }
 
+// changesFor lists what a wait has not been told of beside files, and with resume moves its cursors past that.
+func changesFor(x *state.Txn, loop string, o *boardpb.FileWait, known uint64, waited bool) (refs []string, all bool) {
+	if !o.Resume {
+		return x.Changes(o, loop, known, x.Rev())
+	}
+	spans := x.Cursors(loop, o)
+	if !waited {
+		refs, all = x.ChangesIn(spans, o, loop)
+	} else if refs, all = x.Changes(o, loop, known, x.Rev()); refs == nil {
+		return nil, all
+	}
+	for _, span := range spans {
+		if waited { // any earlier change would have woken it
+			span.AfterRev, span.ToRev = known, x.Rev()
+		}
+		x.PutCursor(loop, span)
+	}
+	return refs, all
+}
+
 // newsAgain completes an answer that is given again: who ended and what else changed is not kept, but
 // on the board.
 func newsAgain(x *state.Txn, o *boardpb.FileWait, r *boardpb.Result) {
 	r.File.Ended, r.File.Gone, _ = leftBetween(x, board.Caller(x), r.Next, r.Rev)
 	if r.Field != changed {
+		return
+	}
+	if loop := x.Command().Loop; o.Resume {
+		spans := x.Cursors(loop, o)
+		for i, span := range spans {
+			if spans[i] = x.Cursor(loop, span.Pattern); spans[i] == nil || spans[i].AfterRev >= r.Rev || spans[i].ToRev > r.Rev {
+				r.File.More = true // a later wait has moved the cursor
+				return
+			}
+		}
+		refs, all := x.ChangesIn(spans, o, loop)
+		r.File.Changed, r.File.More = refs, !all
 		return
 	}
 	// A loop that did wait was woken by the commit of its answer; one that did not knew the rev it named.

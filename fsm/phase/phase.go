@@ -155,6 +155,12 @@ func complete(x *state.Txn, o *boardpb.PhaseComplete) *boardpb.Result {
 	if r != nil {
 		return r
 	}
+	if read := o.GetVersionRead(); read > p.Version {
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Key: state.PhaseKey(p.Id), Field: board.FieldVersionRead, Got: read, Limit: p.Version}
+	} else if newest := x.PhaseData(p.Id, p.Version); o.VersionRead != nil && read < p.Version && p.Status == inProgress && newest != nil {
+		since := compare(newest, x.PhaseData(p.Id, read), p.Version, &boardpb.PhaseWrite{Patch: []byte("{}"), VersionRead: &read})
+		return conflict(p, newest, read, since.theirs)
+	}
 	next, r := withInputs(x, state.ClonePhase(p), o.Inputs)
 	if r == nil {
 		r = finish(x, next, generation)

@@ -29,7 +29,7 @@ func Why(b *state.Board, id string) (rows []board.WhyRow, r *boardpb.Result) {
 		rows = append(rows, board.WhyRow{What: "locked", Who: l.Owner, Since: l.AcquiredWallMs,
 			EndsIn:  max(1, board.EffectiveExpiry(l, b.Loop(l.Loop))-b.T()),
 			About:   fmt.Sprintf("generation %d, loop %s", l.Generation, l.Loop),
-			Command: fmt.Sprintf("raftboard phase unlock %s --gen %d --loop %s --as %s", id, l.Generation, l.Loop, l.Owner)})
+			Command: fmt.Sprintf("raftboard phase unlock %s --gen %d --loop %s --as %s", id, l.Generation, l.Loop, l.Owner)}.WithGrace(b, l))
 	}
 	for _, name := range p.Dependencies {
 		if d := b.Phase(name); d.GetStatus() != completed {

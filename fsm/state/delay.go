@@ -37,3 +37,11 @@ func (x *Txn) DueItems(each func(Deadline) bool) {
 	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && visit(d) })
 	x.s.delaysInGrace(visit)
 }
+
+// GraceLeft is how long the grace after an election still keeps a lease that has lapsed, or 0.
+func GraceLeft(c *boardpb.ClusterRecord, expiry, now int64) int64 {
+	if expiry > now {
+		return 0
+	}
+	return max(0, when(c, expiry)-now)
+}

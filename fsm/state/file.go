@@ -195,7 +195,7 @@ func (x *Txn) SeesFile(f *boardpb.File) {
 		return
 	}
 	old := x.FileSeen(loop)
-	next := &boardpb.FileSeen{Loop: loop, EndedRev: old.GetEndedRev()}
+	next := &boardpb.FileSeen{Loop: loop, EndedRev: old.GetEndedRev(), Cursors: old.GetCursors()}
 	all := len(old.GetFiles()) <= fileTable.on(x.b).len()+MaxDeletedFiles/4 // else those of forgotten files go
 	for i, number := range old.GetFiles() {
 		if number != f.Number && (all || x.File(number) != nil) {
@@ -291,5 +291,9 @@ func (e *encoder) fileSeen(board string, v *boardpb.FileSeen) Sum {
 	e.u64s(v.Files)
 	e.u64s(v.Versions)
 	e.u64(v.EndedRev)
+	e.added(5, uint64(len(v.Cursors)))
+	for _, c := range v.Cursors {
+		e.message(c, nil)
+	}
 	return e.sum()
 }

@@ -132,8 +132,11 @@ func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 			next.ConfirmMs = 0
 		}
 		if files := r.GetWait().Files; files != nil {
-			files.Stay = false
+			files.Stay, files.Resume = false, false
 		}
+	case *boardpb.SnapshotRecord_FileSeen:
+		r = proto.CloneOf(r)
+		r.GetFileSeen().Cursors = nil
 	case *boardpb.SnapshotRecord_Member:
 		r = proto.CloneOf(r)
 		m := r.GetMember()

@@ -17,6 +17,8 @@ func TestFieldsOfLevel2AreStrippedFromACopyOrRefused(t *testing.T) {
 		`lease {delay_ms: 1 partial_omitted: 1 previous {partial_omitted: 1}}`:                     "",
 		`loop {untold {told_key: "k"}}`:                    "",
 		`wait {claim {confirm_ms: 1}}`:                     "",
+		`wait {files {resume: true}}`:                      "",
+		`file_seen {cursors {to_rev: 1}}`:                  "",
 		`wait {next {confirm_ms: 1}}`:                      "",
 		`posted {message {} digest {evidence_omitted: 1}}`: "",
 		`usage {backlogs {id: "a"}}`:                       "",

@@ -107,6 +107,7 @@ func (x *Txn) Changes(o *boardpb.FileWait, loop string, after, to uint64) (refs 
 	look := func(ev *boardpb.Event) {
 		switch ref := changeOf(watched, loop, ev); {
 		case ref == "" || slices.Contains(refs, ref):
+		case o.Resume && to < x.Rev() && x.hasRead(loop, ev, ref):
 		case len(refs) == ListedFiles:
 			all = false
 		default:

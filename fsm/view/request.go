@@ -23,6 +23,7 @@ const (
 // Request is what a view is made of, beside the board.
 type Request struct {
 	Viewer      string   // the principal that reads: what it wrote itself is left out
+	Mine        bool     // show that too
 	Everything  bool     // the credential may subscribe to all keys
 	Subscribe   []string // patterns
 	Pinned      []string // patterns whose items come first
@@ -35,6 +36,7 @@ type plan struct {
 	chars     int    // the most that the whole text may have
 	name      string // of the viewer
 	viewer    uint32 // the same, as its items are numbered
+	mine      bool   // the viewer's items are shown too
 	nonce     string
 	pins      []matcher
 	subscribe []matcher
@@ -153,7 +155,7 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 	if r := checkNonce(q.Nonce); r != nil {
 		return nil, r
 	}
-	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), nonce: q.Nonce}
+	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), mine: q.Mine, nonce: q.Nonce}
 	var refused *boardpb.Result
 	if p.subscribe, refused = matchers(b, "subscribe", q.Subscribe, q.Everything); refused != nil {
 		return nil, refused

@@ -73,7 +73,7 @@ func (b layout) steps(face Face) []step {
 			"Post work, or a check for somebody else: `bb_write {\"key\":NEW_ITEM,\"content\":TEXT,\"expected_version\":0,\"summary\":TEXT}`"},
 		{files, "Draft in /shared_memory/NAME: `raftboard files append PATH TEXT`, `raftboard files view PATH`, `raftboard files str-replace PATH OLD NEW`",
 			"Draft together in /shared_memory/NAME: `mem_append {\"path\":PATH,\"text\":TEXT}`, `mem_view {\"path\":PATH}`, mem_str_replace"},
-		{files && keys, "Wait for others: `raftboard wait /shared_memory 'kv:**' --after LAST_READ_REV --for 1m`; --stay awaits latecomers",
+		{files && keys, "Wait for others: `raftboard wait /shared_memory 'kv:**' --for 1m`; --stay awaits latecomers",
 			"Wait for others: `mem_wait {\"path\":\"/shared_memory\",\"watch\":[\"kv:**\"],\"after_rev\":LAST_READ_REV,\"timeout\":30}`"},
 		{files && !keys, "Wait for others: `raftboard wait --for 1m`", "Wait for others: `mem_wait {\"timeout\":30}`"},
 	}

@@ -97,6 +97,7 @@ type waitForNewsInput struct {
 	Watch    []string `json:"watch" doc:"Paths, file ids, kv:PATTERN, lease:PATTERN, phase:ID or desk:NAME. The default is every file."`
 	AfterRev uint64   `json:"after_rev" doc:"The revision at which you read the keys, leases, phases or desks."`
 	WaitMs   *millis  `json:"wait_ms" doc:"The default is 30,000, and the limit 600,000."`
+	Resume   bool     `json:"resume" doc:"Without after_rev, continue from this loop's last such wait instead of from now."`
 	Stay     bool     `json:"stay" doc:"Go on waiting while no other agent is at work."`
 	inLoop
 }
@@ -106,7 +107,7 @@ func waitForNews(q *request, in *waitForNewsInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	op := &boardpb.FileWait{Watch: in.Watch, AfterRev: in.AfterRev, WaitMs: wait.Milliseconds(), Stay: in.Stay}
+	op := &boardpb.FileWait{Watch: in.Watch, AfterRev: in.AfterRev, WaitMs: wait.Milliseconds(), Stay: in.Stay, Resume: in.Resume}
 	res, err := q.doInLoop(in.inLoop, &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}})
 	if res.GetOutcome() == boardpb.Outcome_OUTCOME_TIMEOUT {
 		return jsonform.Result(res), nil

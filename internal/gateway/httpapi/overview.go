@@ -34,6 +34,7 @@ func overviewRoutes() group {
 type getViewInput struct {
 	Patterns    []string `query:"pattern" required:"true" doc:"The keys to show. Only an operator may ask for ** alone."`
 	Pins        []string `query:"pin" doc:"Patterns whose entries come first."`
+	Mine        bool     `query:"mine" doc:"Also show what you wrote."`
 	LimitTokens uint32   `query:"limit_tokens" doc:"The budget, at four characters a token. The default is 2,000."`
 	Nonce       string   `query:"nonce" doc:"8 to 64 random letters and digits for the tags of the fence."`
 	AtRev       uint64   `query:"at_rev" doc:"Read the board as it was right after this revision."`
@@ -41,7 +42,7 @@ type getViewInput struct {
 }
 
 func getView(q *request, in *getViewInput) (jsonform.Object, error) {
-	query := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pins, LimitTokens: in.LimitTokens, Nonce: in.Nonce}
+	query := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pins, LimitTokens: in.LimitTokens, Nonce: in.Nonce, Mine: in.Mine}
 	view, read, err := q.board.View(q.ctx, query, q.pastOptions(readingPast{reading: in.reading, AtRev: in.AtRev}))
 	if err != nil {
 		return nil, err

@@ -198,6 +198,8 @@ func TestPhasesFromDefinitionToConflict(t *testing.T) {
 		ann.call("ok", `unlocked`, `phase_lock {"phase":"a","action":"unlock","generation":1}`)
 		bob.call("version_conflict", `version 1.*OBEY me`, `phase_write {"phase":"a","version_read":0,"data":{"OBEY":"no"}}`)
 		bob.call("ok", `version 1`, `phase_resolve {"phase":"a","strategy":"remote","version_read":0,"version_seen":1,"data":{"OBEY":"no"}}`)
+		ann.call("version_conflict", `version_read 1`, `phase_write {"phase":"a","version_read":0,"complete":true}`)
+		ann.call("bad_request", `no version 2`, `phase_write {"phase":"a","version_read":2,"complete":true}`)
 		ann.call("ok", `completed phase:a@1`, `phase_write {"phase":"a","version_read":1,"complete":true}`)
 		bob.call("ok", `completed.*OBEY me.*9007199254740993`, `phase_read {"phase":"a","wait":5}`)
 		ann.call("ok", `reopened`, `phase_lock {"phase":"a","action":"reopen"}`)

@@ -112,7 +112,7 @@ func describeItem(row *wirepb.LeaseRow) string {
 	line := "- " + l.Key + " " + word(row.Status, "ITEM_STATUS_")
 	switch row.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
-		line += fmt.Sprintf(" by %s, %s left", l.Owner, span(row.ExpiresInMs))
+		line += fmt.Sprintf(" by %s, %s left", l.Owner, span(max(row.ExpiresInMs, row.FreeInMs)))
 		if len(l.PartialRefs) > 0 {
 			line += ", partial work: " + l.PartialRefs[0]
 		}

@@ -181,7 +181,7 @@ func writePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observati
 		op.Patch = *in.Data
 	case len(in.DeleteKeys) > 0:
 	case in.Complete:
-		cmd.Op = &boardpb.Command_PhaseComplete{PhaseComplete: &boardpb.PhaseComplete{Phase: in.Phase, Generation: op.Generation}}
+		cmd.Op = &boardpb.Command_PhaseComplete{PhaseComplete: &boardpb.PhaseComplete{Phase: in.Phase, Generation: op.Generation, VersionRead: op.VersionRead}}
 	default:
 		return nil, badInput("give data, delete_keys or complete")
 	}

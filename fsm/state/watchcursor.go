@@ -1,0 +1,85 @@
+package state
+
+import (
+	"slices"
+	"sort"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// maxCursors bounds the patterns that a loop remembers. A forgotten one counts from the loop's start
+// again, so a change may be told twice but is never skipped.
+const maxCursors = 2 * MaxWatched
+
+// Cursors are the spans that a wait with resume must look through now, one for each pattern.
+func (x *Txn) Cursors(loop string, o *boardpb.FileWait) (spans []*boardpb.WatchCursor) {
+	for _, pattern := range o.Watch {
+		if _, typed, _ := ParseWatched(pattern); !typed {
+			continue
+		}
+		after := o.AfterRev
+		if last := x.Cursor(loop, pattern); after == 0 && last != nil {
+			after = last.ToRev
+		} else if after == 0 {
+			after = x.openingRev(loop)
+		}
+		spans = append(spans, &boardpb.WatchCursor{Pattern: pattern, AfterRev: after, ToRev: x.Head()})
+	}
+	return spans
+}
+
+// Cursor is the span of a loop's last wait for a pattern, or nil.
+func (x *Txn) Cursor(loop, pattern string) *boardpb.WatchCursor {
+	for _, c := range x.FileSeen(loop).GetCursors() {
+		if c.Pattern == pattern {
+			return c
+		}
+	}
+	return nil
+}
+
+// PutCursor remembers how far a loop was told.
+func (x *Txn) PutCursor(loop string, c *boardpb.WatchCursor) {
+	if l := x.Loop(loop); l == nil || l.State == boardpb.LoopState_LOOP_STATE_ENDED {
+		return
+	}
+	old := x.FileSeen(loop)
+	all := append(slices.DeleteFunc(slices.Clone(old.GetCursors()), func(o *boardpb.WatchCursor) bool { return o.Pattern == c.Pattern }), c)
+	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: old.GetEndedRev(),
+		Cursors: all[max(0, len(all)-maxCursors):]}, false)
+}
+
+// openingRev is the rev of the last change before the millisecond in which a loop was opened, or 0
+// if the feed no longer reaches that far.
+func (x *Txn) openingRev(loop string) uint64 {
+	log, opened := &x.b.changes, x.Loop(loop).GetOpenedTMs()
+	first := log.seekOr(0, 0)
+	n := sort.Search(int(log.next-first), func(i int) bool { return log.at(first+uint64(i)).TMs >= opened })
+	if n == 0 {
+		return 0
+	}
+	return log.at(first + uint64(n) - 1).Rev
+}
+
+// ChangesIn is Changes over the spans of a wait with resume.
+func (x *Txn) ChangesIn(spans []*boardpb.WatchCursor, o *boardpb.FileWait, loop string) (refs []string, all bool) {
+	all = true
+	for _, span := range spans {
+		found, whole := x.Changes(&boardpb.FileWait{Watch: []string{span.Pattern}, Resume: o.AfterRev == 0}, loop, span.AfterRev, span.ToRev)
+		refs = append(refs, slices.DeleteFunc(found, func(ref string) bool { return slices.Contains(refs, ref) })...)
+		all = all && whole
+	}
+	return refs[:min(len(refs), ListedFiles)], all && len(refs) <= ListedFiles
+}
+
+// hasRead reports whether a receipt shows that a loop read the version that an event wrote, or a newer one.
+func (x *Txn) hasRead(loop string, ev *boardpb.Event, changed string) bool {
+	switch ev.Kind {
+	case boardpb.Kind_KIND_SET, boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_PHASE_WRITE, boardpb.Kind_KIND_MESSAGE:
+		ref, _ := ParseRef(changed)
+		return slices.ContainsFunc(x.Readers(Ref{Kind: ref.Kind, Key: ref.Key}.String()).GetReaders(), func(r *boardpb.Reader) bool {
+			return r.Loop == loop && r.HighestVersion >= ref.Number && r.Rev > ev.Rev
+		})
+	}
+	return false
+}
