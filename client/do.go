@@ -42,6 +42,8 @@ type answer struct {
 	from   string        // the address that was asked
 	led    bool          // the node named a leader
 	leases []*Lease      // made of what the result grants; loop.go fills it in
+
+	uncertain bool // an earlier try may have been done
 }
 
 // verdict is what one try came to.
@@ -61,7 +63,7 @@ const (
 // outcome is returned at once. The command must not be changed afterwards.
 func (c *Client) do(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	identity := cmd.IdempotencyKey != "" || (cmd.Loop != "" && cmd.Seq != 0)
-	return c.call(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0})
+	return c.callPastJob(ctx, request{apply: &wirepb.ApplyRequest{Command: cmd}, repeat: identity || harmless(cmd), held: waitOf(cmd) > 0})
 }
 
 // harmless commands may be repeated without an identity: doing them twice is doing them
@@ -124,6 +126,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			return answer{}, unanswered(proposed, err, "an answer was lost, and then: %s", ans.result.Message)
 		}
 		if v == answered || v == refusedAll {
+			ans.uncertain = proposed == boardpb.Proposed_PROPOSED_UNKNOWN
 			return ans, err
 		}
 		last = ans
@@ -295,6 +298,7 @@ func (e *endpoint) judge(req request, resp *wirepb.SessionResponse) (answer, ver
 		ans.result = &boardpb.Result{Code: boardpb.Code_CODE_INTERNAL, Message: "the node's answer does not fit the call"}
 		ans.read = &wirepb.ReadResponse{Failure: ans.result}
 		return ans, answered
+	case req.outwaitsJob(res):
 	case res.GetCode() == boardpb.Code_CODE_UNAVAILABLE:
 		e.c.routes.failed(e, failedBusy, errors.New(res.Message), leader)
 		ans.wait = e.pause(res, leader)

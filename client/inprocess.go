@@ -50,6 +50,9 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		}
 		res := ans.result
 		c.lanes.record(cmd, res, false)
+		if ans.uncertain = uncertain; req.outwaitsJob(res) {
+			return ans, nil
+		}
 		switch res.GetCode() {
 		case boardpb.Code_CODE_UNAVAILABLE:
 			uncertain = uncertain || cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN

@@ -48,6 +48,9 @@ func (m *machine) onCluster(c *boardpb.Command) *boardpb.Result {
 	if r := board.Check(c); r != nil {
 		return r
 	}
+	if r := board.RepeatsJob(s, c, hash); r != nil {
+		return r
+	}
 	x := s.BeginTxn(state.ClusterBoard, c)
 	if r := board.Identity(x, hash); r != nil {
 		x.Commit()
@@ -56,14 +59,21 @@ func (m *machine) onCluster(c *boardpb.Command) *boardpb.Result {
 	x.Commit()
 	r := board.Permit(c)
 	if r == nil {
+		r = board.DisturbsJob(s, c)
+	}
+	if r == nil {
 		r = m.manage(c)
 	}
-	if board.Keeps(c, r) {
-		x = s.BeginTxn(state.ClusterBoard, c)
+	m.remember(c, r, hash)
+	return r
+}
+
+func (m *machine) remember(c *boardpb.Command, r *boardpb.Result, hash [16]byte) {
+	if board.Keeps(c, r) && !r.WaitsForJob() {
+		x := m.state.BeginTxn(state.ClusterBoard, c)
 		board.Remember(x, r, hash)
 		x.Commit()
 	}
-	return r
 }
 
 // manage lists the language of the cluster: one line per operation.
@@ -71,6 +81,7 @@ func (m *machine) manage(c *boardpb.Command) *boardpb.Result {
 	s := m.state
 	switch o := c.Op.(type) {
 	case *boardpb.Command_Tick:
+		m.advanceJob(o.Tick)
 		return ok() // it was time itself; the digest it carries is compared outside
 	case *boardpb.Command_Level:
 		return m.raiseLevel(o.Level.Level)

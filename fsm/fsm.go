@@ -250,6 +250,7 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 	if planted.Bug("M23") && f.Applied() > 0 { // the bug: what is there stays
 		s = f.machine.state
 	}
+	f.Close()
 	f.machine = newMachine(s)
 	f.publish(nil)
 	if f.opts.Served != nil {
@@ -263,7 +264,7 @@ func (f *FSM) Restore(rc io.ReadCloser) error {
 
 func (f *FSM) publish(last *state.View) {
 	v := f.machine.state.Publish(last)
-	at := v.Applied()
+	at := v.OldestIndex()
 	f.pins.add(at)
 	runtime.AddCleanup(v, f.pins.drop, at)
 	f.view.Store(v)

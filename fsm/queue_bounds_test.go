@@ -197,7 +197,13 @@ func TestKeepDoneLetsManyTimesTheCapPassThroughABoard(t *testing.T) {
 	for range r.postMany(200, &boardpb.Item{Key: "claims/old-%d"}) {
 		r.finishNext("claims/*")
 	}
-	r.must("board.set default max_board=32768 claims/* leased keep:10 ; results/*/** owned")
+	r.run("board.set default max_board=32768 claims/* leased keep:10 ; results/*/** owned")
+	for r.fsm.machine.state.Job() != nil {
+		r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{FinishJob: r.fsm.View().PreparedJob()}}})
+	}
+	if !r.fsm.View().Board("default").Schema().Retains() {
+		t.Fatal("the settings were refused")
+	}
 	r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n2"}}}) // its grace must not hold the removal up
 	for r.fsm.View().Overdue() {
 		r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})

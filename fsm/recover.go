@@ -19,6 +19,7 @@ func (f *FSM) Recover(r Recovery) {
 	s.Begin(r.Index, r.Term, f.pins.lowest())
 	s.SetTime(s.T(), r.WallMs)
 	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Nodes, c.LeaderId = []*boardpb.Node{r.Self}, "" })
+	s.EndJob(nil) // its board would keep the generations of the lost cluster
 	s.LiftGenerations(r.WallMs)
 	for i, name := range last.BoardNames() {
 		if s.BoardExists(name) {

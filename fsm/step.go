@@ -27,7 +27,10 @@ type machine struct {
 	traced bool // but a trace shows it
 }
 
-func newMachine(s *state.State) *machine { return &machine{state: s} }
+func newMachine(s *state.State) *machine {
+	board.PrepareJob(s) // a snapshot says how far the job was, and does not hold the half-built board
+	return &machine{state: s}
+}
 
 // begin opens an entry. Its commands share one time, and so one share of what else is due: with a
 // share each, a batch behind an election would look at thousands of leases before it is answered.
@@ -85,7 +88,7 @@ func (m *machine) expire(c *boardpb.Command) {
 	if planted.Bug("M10") { // the bug: the order of a map
 		due = planted.Jumbled(due)
 	}
-	if c.Board != state.ClusterBoard && s.BoardExists(c.Board) {
+	if c.Board != state.ClusterBoard && s.BoardExists(c.Board) && !s.Paused(c.Board) {
 		x := s.BeginTxn(c.Board, nil)
 		board.ExpireNamed(x, c)
 		if next := c.GetClaimNext(); next != nil {
@@ -142,6 +145,9 @@ func (m *machine) onBoard(c *boardpb.Command) *boardpb.Result {
 	s := m.state
 	if r := board.MayAct(s.Cluster(), c); r != nil {
 		return r
+	}
+	if s.Paused(c.Board) {
+		return board.DisturbsJob(s, c)
 	}
 	if c.Seq > 0 && c.Loop == "" {
 		return board.Check(c) // it refuses: without a loop there is no window to look into

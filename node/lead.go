@@ -40,6 +40,10 @@ func (n *Node) leadLoop() {
 		case <-n.raft.LeaderCh():
 		case <-every.C:
 		case <-changed:
+		case a := <-ticks.answer: // it comes after the change, and the next tick may be due at once
+			if ticks.answer = nil; a.err != nil {
+				continue
+			}
 		case <-commits.due.C:
 			commits.announce()
 			continue
@@ -94,9 +98,9 @@ func (n *Node) readyTerm() (term uint64, ready bool) {
 
 // ticker proposes ticks, one at a time.
 type ticker struct {
-	pending *proposal
-	at      time.Duration // monotonic, of the last one
-	writes  uint64        // Node.writes at that time
+	answer <-chan answer // of the tick that is on its way, or nil
+	at     time.Duration // monotonic, of the last one
+	writes uint64        // Node.writes at that time
 }
 
 // proposeIfDue proposes a tick whenever a deadline is pending and a second has passed since
@@ -104,7 +108,7 @@ type ticker struct {
 // digest of an earlier entry for the others to compare (DESIGN §10). A busy board would never
 // be compared by that alone, so writes bring a tick of their own every few seconds.
 func (k *ticker) proposeIfDue(n *Node) {
-	if k.pending != nil && len(k.pending.answer) == 0 || n.doubt.Load() != nil {
+	if k.answer != nil || n.doubt.Load() != nil {
 		return
 	}
 	v := n.fsm.View()
@@ -116,7 +120,7 @@ func (k *ticker) proposeIfDue(n *Node) {
 	}
 	sum := v.Digest()
 	data, err := encodeCommand(&boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{
-		Tick: &boardpb.Tick{CheckIndex: v.Applied(), CheckDigest: sum[:]}}})
+		Tick: &boardpb.Tick{CheckIndex: v.Applied(), CheckDigest: sum[:], FinishJob: v.PreparedJob()}}})
 	if err != nil {
 		n.log.Error("a tick cannot be encoded", "error", err)
 		return
@@ -124,7 +128,7 @@ func (k *ticker) proposeIfDue(n *Node) {
 	p := newProposal(context.Background(), data)
 	if n.queue.push(p, true) == nil {
 		n.queue.poke()
-		k.pending, k.at, k.writes = p, now, writes
+		k.answer, k.at, k.writes = p.answer, now, writes
 	}
 }
 

@@ -400,6 +400,7 @@ func (n *Node) Close(ctx context.Context) error {
 	n.sentinel.closing.Store(true)
 	n.transport.release()
 	stopped := n.raft.Shutdown().Error()
+	n.fsm.Close()
 	n.roles.end()
 	n.loops.Wait()
 	last, cancelLast := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)

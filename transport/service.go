@@ -73,6 +73,8 @@ func (s *service) apply(ctx context.Context, actor *boardpb.Actor, request *wire
 	var answer *wirepb.ApplyResponse
 	if waitOf(c) > 0 {
 		answer = s.applyWaiting(ctx, actor, c)
+	} else if c.MayRunAsJob() {
+		answer = s.applyJob(ctx, actor, c, nil)
 	} else {
 		r, leader := s.applyNow(ctx, actor, c)
 		answer = s.applied(s.told(ctx, c, r), leader)

@@ -20,7 +20,7 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 	s, cmd := c.service, request.GetApply().GetCommand()
 	n := s.node.Load()
 	if cmd == nil || n == nil || s.hooks.BeforeWrite != nil || s.hooks.AfterRead != nil ||
-		waitOf(cmd) > 0 || board.AboutFiles(cmd) {
+		waitOf(cmd) > 0 || cmd.MayRunAsJob() || board.AboutFiles(cmd) {
 		return false
 	}
 	here := n.IsLeader()

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
@@ -24,12 +25,17 @@ func BoardFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 			Message: fmt.Sprintf("at_rev: %d is above the head of board %s, %d", rev, o.From, head),
 			Hint:    "name a rev up to the head, or leave at_rev out to fork what is there now"}
 	}
-	if rev == 0 {
-		rev = head
-	}
 	if r := eventsFit(s, o.Name, s.BeginTxn(o.From, c).Settings()); r != nil {
 		return r
 	}
+	if s.IsLarge(o.From) {
+		return buildAsJob(s, c, o.Name)
+	}
+	return buildFork(s, c, o)
+}
+
+func buildFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardpb.Result {
+	rev := cmp.Or(o.AtRev, s.ForkSource(o.From).Rev())
 	if lack := s.Fork(o.From, o.Name, incarnationOf(c.Entropy), rev); lack > 0 {
 		return compactedAt(rev, lack)
 	}

@@ -95,12 +95,36 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 	if bad != nil {
 		return bad
 	}
-	if key, n := x.Stranded(schema); n > 0 {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Got: uint64(n), Field: fieldStored}
+	if s.IsLarge(o.Name) && !x.KeepsIndexes(schema) {
+		if r := buildAsJob(s, c, o.Name); r.Outcome != boardpb.Outcome_OUTCOME_OK {
+			return r
+		}
+		x = s.BeginTxn(o.Name, c)
+	}
+	if r := refuseStranded(x, schema); r != nil {
+		return r
 	}
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_BOARD_SET, Surface: boardpb.Surface_SURFACE_BOARD, Version: x.SettingsVersion() + 1})
 	version := x.SetSettings(settings, schema)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Version: version, Rev: x.Commit()}
+}
+
+func refuseStranded(x *state.Txn, schema *state.Schema) *boardpb.Result {
+	if key, n := x.Stranded(schema); n > 0 {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Got: uint64(n), Field: fieldStored}
+	}
+	return nil
+}
+
+// buildIndexes is the part of BoardSet that looks at every key.
+func buildIndexes(scratch *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.Result {
+	schema, _ := state.CompileSchema(o.Settings.Namespaces) // BoardSet has checked them
+	x := scratch.BeginTxn(o.Name, c)
+	if r := refuseStranded(x, schema); r != nil {
+		return r
+	}
+	x.Reindex(schema)
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 
 // BoardCompact gives up history and events before a rev, and says so in the feed.
@@ -113,7 +137,14 @@ func BoardCompact(s *state.State, c *boardpb.Command, o *boardpb.BoardCompact) *
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "before_rev", Rev: x.Head(), Got: o.BeforeRev, Limit: x.Head() + 1,
 			Message: fmt.Sprintf("before_rev: %d is above the head, %d", o.BeforeRev, x.Head())}
 	}
-	x.CompactBefore(o.BeforeRev)
+	if !s.AtLevel(state.Level2) {
+		x.CompactBefore(o.BeforeRev)
+	} else if !x.CompactSome(o.BeforeRev) {
+		if s.Job().GetCommand() == c { // nothing goes until it is the job
+			x.Commit()
+		}
+		return runAsJob(s, c)
+	}
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_COMPACTION, Surface: boardpb.Surface_SURFACE_BOARD, OldestRev: x.OldestRev()})
 	oldest := x.OldestRev()
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: x.Commit(), OldestRev: oldest}

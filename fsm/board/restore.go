@@ -70,6 +70,21 @@ func BoardRestore(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *
 	case now == "" && n >= state.MaxBoards:
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARDS, Got: uint64(n), Limit: state.MaxBoards}
 	}
+	var r *boardpb.Result
+	if s.AtLevel(state.Level2) && last.Total > state.SmallBoardBytes {
+		r = buildAsJob(s, c, o.Name)
+	} else {
+		r = buildRestored(s, c, o)
+	}
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK {
+		x := s.BeginTxn(state.ClusterBoard, c)
+		x.DropParts()
+		x.Commit()
+	}
+	return r
+}
+
+func buildRestored(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *boardpb.Result {
 	if err := s.Restore(o.Name, incarnationOf(c.Entropy), o.Rev, o.Digest); err != nil {
 		if errors.Is(err, state.ErrLevel) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err),
@@ -78,10 +93,7 @@ func BoardRestore(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest",
 			Message: fmt.Sprintf("the parts are not board %s at rev %d: %v", o.Name, o.Rev, err), Hint: "begin the restore again, from a file that is whole"}
 	}
-	x := s.BeginTxn(state.ClusterBoard, c)
-	x.DropParts()
-	x.Commit()
-	x = s.BeginTxn(o.Name, c)
+	x := s.BeginTxn(o.Name, c)
 	endAll(x)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_BOARD_RESTORE, Surface: boardpb.Surface_SURFACE_BOARD,
 		Reason: fmt.Sprintf("as it was at rev %d", o.Rev)})

@@ -20,6 +20,7 @@ type board struct {
 	settings *boardpb.BoardSettings
 	schema   *Schema
 	settSum  Sum
+	meter    *meter
 
 	tables      [maxTables]any // a *Table for each of the list
 	indexes     [maxTables]any // the Index that each published last
@@ -101,6 +102,7 @@ type Counters struct {
 
 func newBoard(s *State, name string) *board {
 	b := &board{
+		meter:   s.meter,
 		name:    name,
 		same:    map[string]*sameIndex{},
 		seed:    maphash.MakeSeed(),
@@ -166,13 +168,18 @@ func holding(l *boardpb.Lease) string {
 }
 
 func (b *board) setSettings(settings *boardpb.BoardSettings, schema *Schema, version uint64) {
+	b.swapSettings(settings, schema, version)
+	b.recount()
+}
+
+func (b *board) swapSettings(settings *boardpb.BoardSettings, schema *Schema, version uint64) {
 	b.settings, b.schema = settings, schema
+	b.last.key, b.last.space = "", nil
 	b.head.settingsVersion = version
 	var e encoder
 	e.start('T', b.name)
 	e.message(settings, nil)
 	b.settSum = e.sum()
-	b.recount()
 }
 
 // recount derives the counts and queues of a table that changed. Linear in the board: an
@@ -192,7 +199,7 @@ func (b *board) recount() {
 	b.old, b.tombs, b.citing = newReplaced(), btree.Set[string]{}, btree.Set[string]{}
 	b.shared, b.idle = nil, btree.Set[string]{}
 	b.paths = btree.Map[string, uint64]{}
-	fileTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.File]) bool {
+	fileTable.on(b).scan(func(_ string, r *Record[*boardpb.File]) bool {
 		if f := r.newest(); !f.Deleted {
 			b.paths.Set(f.Path, f.Number)
 		}
@@ -200,7 +207,7 @@ func (b *board) recount() {
 	})
 	b.authors = newAuthors()
 	items := make([]datedItem, 0, entryTable.on(b).len()) // most keys hold one
-	entryTable.on(b).index.Scan(func(key string, r *Record[*Key]) bool {
+	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool {
 		k, space := r.newest(), b.space(key)
 		for _, e := range currentOf(space, k) {
 			items = append(items, datedItem{e.Rev, b.item(space, e)})
@@ -215,11 +222,11 @@ func (b *board) recount() {
 		return true
 	})
 	b.orderCurrent(items)
-	messageTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.Posted]) bool {
+	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
 		b.cite(messageEntry(r.newest().Message), true)
 		return true
 	})
-	leaseTable.on(b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		rec := r.newest()
 		l := rec.now
 		followStates(b, stateOf{ofLease, key}, nil, rec)
@@ -229,11 +236,11 @@ func (b *board) recount() {
 		b.followTomb(key, nil, nil)
 		return true
 	})
-	phaseTable.on(b).index.Scan(func(id string, r *Record[*phaseRecord]) bool {
+	phaseTable.on(b).scan(func(id string, r *Record[*phaseRecord]) bool {
 		followStates(b, stateOf{ofPhase, id}, nil, r.newest())
 		return true
 	})
-	markTable.on(b).index.Scan(func(ref string, _ *Record[*boardpb.Invalidation]) bool { b.followMark(ref); return true })
+	markTable.on(b).scan(func(ref string, _ *Record[*boardpb.Invalidation]) bool { b.followMark(ref); return true })
 }
 
 // count changes the counts of a key's namespace, through a copy if a View holds them.
@@ -341,6 +348,9 @@ func newIdemOrder() idemOrder {
 // table would leave without a namespace or under another mode. Linear in the board: an
 // operator's act.
 func (x *Txn) Stranded(schema *Schema) (first string, n int) {
+	if x.KeepsIndexes(schema) {
+		return "", 0
+	}
 	check := func(key string) {
 		old, next := x.b.schema.Find(key), schema.Find(key)
 		if next == nil || old != nil && old.Mode != next.Mode {
@@ -349,13 +359,13 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 			}
 		}
 	}
-	entryTable.on(x.b).index.Scan(func(key string, r *Record[*Key]) bool {
+	entryTable.on(x.b).scan(func(key string, r *Record[*Key]) bool {
 		if !r.newest().Newest().Deleted {
 			check(key)
 		}
 		return true
 	})
-	leaseTable.on(x.b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		l := r.newest().now
 		if _, lock := PhaseOf(key); lock {
 			return true // a phase is in no namespace
@@ -372,7 +382,11 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 func (x *Txn) SetSettings(settings *boardpb.BoardSettings, schema *Schema) uint64 {
 	version := x.head.settingsVersion + 1
 	x.forgetUsage(schema)
-	x.b.setSettings(settings, schema, version)
+	if x.KeepsIndexes(schema) {
+		x.b.swapSettings(settings, schema, version)
+	} else {
+		x.b.setSettings(settings, schema, version)
+	}
 	x.head.settingsVersion = version
 	return version
 }

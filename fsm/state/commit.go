@@ -166,6 +166,7 @@ func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
 }
 
 func (s *State) rememberLease(b *board, l *boardpb.Lease) {
+	s.meter.spend(leaseWork)
 	if d, ok := leaseDeadline(b, l); ok {
 		s.deadlines.Set(d)
 		b.due.Set(d)

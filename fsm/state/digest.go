@@ -26,7 +26,10 @@ func (s Sum) Bytes() [16]byte {
 // builds, and two builds must agree on a digest. Every field is written, in the order
 // of its number, integers as varints and texts with their length: the golden vectors
 // in the tests pin it.
-type encoder struct{ b []byte }
+type encoder struct {
+	b     []byte
+	meter *meter
+}
 
 func (e *encoder) start(kind byte, board string) {
 	e.b = append(e.b[:0], kind)
@@ -75,6 +78,7 @@ func (e *encoder) ref(r *boardpb.LeaseRef) {
 }
 
 func (e *encoder) sum() Sum {
+	e.meter.spend(2 + len(e.b)/bytesPerWork)
 	h := sha256.Sum256(e.b)
 	return Sum{binary.BigEndian.Uint64(h[:8]), binary.BigEndian.Uint64(h[8:16])}
 }

@@ -25,6 +25,7 @@
 //	level.go, lane.go                               feature levels, lanes of idempotency keys
 //	level1backup.go                                 backups for callers that know only feature level 1
 //	archive.go, phaseroom.go                        freeing old messages and the history of phases
+//	job.go, meter.go, schedule.go                   work that takes many entries, its pace, deadlines by board
 //	eventlog.go                                     the feed
 //	phase.go, dispute.go, audit.go                  phases, their conflicts, their audit
 //	execution.go, executionscope.go, fork.go        executions, a copy of a board

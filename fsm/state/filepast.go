@@ -117,6 +117,7 @@ func (b *Board) Files() (files []*boardpb.File) {
 		if c.Rev <= b.past.rev {
 			return false
 		}
+		b.meter.spend(1 + len(now[c.File].GetText())/bytesPerWork)
 		before, ok := undone(now[c.File], c)
 		if !ok {
 			b.past.miss(c.Rev)
@@ -247,7 +248,7 @@ func (f *forking) files() {
 
 func (f *forking) fileChanges() {
 	h := &f.b.head.files
-	fileChangeTable.all(f.then.published, func(c *boardpb.FileChange) bool {
+	fileChangeTable.walk(f.then, func(c *boardpb.FileChange) bool {
 		if c.Rev > f.then.Rev() {
 			return false
 		}
@@ -259,7 +260,7 @@ func (f *forking) fileChanges() {
 // files proves that the files of a board from outside are ones that this code could have made.
 func (s *soundness) files() {
 	h, was, paths := &s.b.head.files, fileHead{}, map[string]bool{}
-	fileTable.on(s.b).index.Scan(func(key string, r *Record[*boardpb.File]) bool {
+	fileTable.on(s.b).scan(func(key string, r *Record[*boardpb.File]) bool {
 		f := r.newest()
 		s.bytes += FileBytes(f)
 		if !f.Deleted {
@@ -271,7 +272,7 @@ func (s *soundness) files() {
 		return s.must(key == revKey(f.Number, "") && f.Number > 0 && f.Number < h.next && f.Version > 0 && f.Version < most && f.Rev <= s.b.head.rev && within(f.TMs) &&
 			CheckPath(f.Path) == "" && f.Path != FilesRoot && (!f.Deleted || f.Text == "") && !taken, "file %d is incomplete", f.Number)
 	})
-	fileChangeTable.on(s.b).index.Scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
+	fileChangeTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
 		c := r.newest()
 		was.changeBytes += FileChangeBytes(c)
 		return s.must(c.Number >= h.oldestChange && c.Number < h.nextChange && c.Rev <= s.b.head.rev && c.File < h.next, "the history of its files is not in order")
@@ -280,12 +281,12 @@ func (s *soundness) files() {
 	s.must(h.next > 0 && h.next < most && h.nextChange < most && h.oldestChange > 0 && h.nextChange >= h.oldestChange &&
 		h.nextChange-h.oldestChange == uint64(fileChangeTable.on(s.b).len()) && h.count == was.count && h.bytes == was.bytes && h.changeBytes == was.changeBytes,
 		"its files do not add up")
-	seenTable.on(s.b).index.Scan(func(loop string, r *Record[*boardpb.FileSeen]) bool {
+	seenTable.on(s.b).scan(func(loop string, r *Record[*boardpb.FileSeen]) bool {
 		v := r.newest()
 		_, lives := loopTable.on(s.b).get(loop)
 		return s.must(lives && len(v.Files) == len(v.Versions) && slices.IsSorted(v.Files), "what a loop has seen of files is incomplete")
 	})
-	memberTable.on(s.b).index.Scan(func(name string, r *Record[*boardpb.Member]) bool {
+	memberTable.on(s.b).scan(func(name string, r *Record[*boardpb.Member]) bool {
 		m := r.newest()
 		return s.must(name != "" && within(m.WritesTMs...) && within(m.RefusedTMs, m.LastTMs, m.WaitMs, m.IdleMs, m.IdleTMs) && slices.IsSorted(m.WritesTMs), "member %q is incomplete", name)
 	})

@@ -17,14 +17,14 @@ var floorTable = new(plainTable[*boardpb.Floor]) // constant: by key; only a for
 // If something of it is no longer kept, nothing is made, and lack is the oldest rev that
 // works. It costs what is carried over: an operator's act.
 func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64) {
-	src := s.boards[source]
-	then := (&Board{published: src.publish(s.applied)}).At(rev)
+	src := s.ForkSource(source)
+	then := src.At(rev)
 	then.Keys("", func(_ string, k *Key) bool { k.Newest(); return true })
 	then.Leases("", func(string, *boardpb.Lease) bool { return true })
 	then.Phases("", func(id string, p *boardpb.Phase) bool { then.PhaseData(id, p.Version); return true })
 	then.PhaseConflicts(func(*boardpb.PhaseConflict) bool { return true })
 	then.Files()
-	messageTable.in(then.published).ascend("", then.at, func(_ string, p *boardpb.Posted) bool { then.NeedText(p); return true })
+	messageTable.walk(then, func(p *boardpb.Posted) bool { then.NeedText(p); return true })
 	execution := then.Execution()
 	if lack = then.Lack(); lack > 0 {
 		return lack
@@ -49,6 +49,14 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	return 0
 }
 
+// ForkSource is the board that Fork copies. A scratch State has no such board, only its image.
+func (s *State) ForkSource(name string) *Board {
+	if b := s.boards[name]; b != nil {
+		return &Board{published: b.publish(s.applied), meter: s.meter}
+	}
+	return &Board{published: s.forkSource, meter: s.meter}
+}
+
 // forking fills the board b with what the source held then, one table after the other.
 type forking struct {
 	s     *State
@@ -69,6 +77,7 @@ func (f *forking) keys() {
 	f.then.Keys("", func(_ string, k *Key) bool {
 		b.sum = b.sum.plus(b.loadKey(&f.s.enc, k.versions))
 		for _, e := range k.versions {
+			b.meter.spend(1)
 			b.head.liveBytes += EntryBytes(e)
 		}
 		if !k.Newest().Deleted {
@@ -79,7 +88,7 @@ func (f *forking) keys() {
 }
 
 func (f *forking) leases() {
-	leaseTable.all(f.then.published, func(rec *leaseRecord) bool {
+	leaseTable.walk(f.then, func(rec *leaseRecord) bool {
 		bytes := uint64(leaseOverhead)
 		for _, l := range rec.all() {
 			if l.Rev > f.then.Rev() {
@@ -94,19 +103,19 @@ func (f *forking) leases() {
 }
 
 func (f *forking) marks() {
-	markTable.all(f.then.published, func(v *boardpb.Invalidation) bool {
+	markTable.walk(f.then, func(v *boardpb.Invalidation) bool {
 		return v.Rev > f.then.Rev() || f.carry("invalidation", v, MarkBytes(v))
 	})
 }
 
 func (f *forking) messages() {
-	messageTable.all(f.then.published, func(v *boardpb.Posted) bool {
+	messageTable.walk(f.then, func(v *boardpb.Posted) bool {
 		return v.Message.Rev <= f.then.Rev() && f.carry("posted", v, MessageBytes(v))
 	})
 }
 
 func (f *forking) pastPhases() {
-	pastPhaseTable.all(f.then.published, func(v *boardpb.PastPhase) bool {
+	pastPhaseTable.walk(f.then, func(v *boardpb.PastPhase) bool {
 		return v.EndedRev > f.then.Rev() || f.carry("past_phase", v, PastPhaseBytes(v))
 	})
 }
@@ -125,7 +134,7 @@ func (f *forking) phases() {
 }
 
 func (f *forking) phaseData() {
-	phaseDataTable.all(f.then.published, func(data *dataRecord) bool {
+	phaseDataTable.walk(f.then, func(data *dataRecord) bool {
 		for _, d := range data.versions {
 			if d.Rev <= f.then.Rev() {
 				f.carry("phase_data", d, PhaseBytes(d))
@@ -148,7 +157,7 @@ func (f *forking) executions() {
 
 // inheritFloors keeps, for each key that the source gave higher numbers than the fork
 // shows, how far it got.
-func (s *State) inheritFloors(b, src *board) {
+func (s *State) inheritFloors(b *board, src *Board) {
 	raise := func(key string, version, generation uint64) {
 		f, _ := floorTable.on(b).get(key)
 		next := &boardpb.Floor{Key: key, Version: max(version, f.GetVersion()), Generation: max(generation, f.GetGeneration())}
@@ -158,25 +167,13 @@ func (s *State) inheritFloors(b, src *board) {
 			b.sum = b.sum.plus(sum).minus(floorTable.on(b).put(0, key, next, sum))
 		}
 	}
-	floorTable.on(src).index.Scan(func(key string, r *Record[*boardpb.Floor]) bool {
-		raise(key, r.newest().Version, r.newest().Generation)
-		return true
-	})
-	entryTable.on(src).index.Scan(func(key string, r *Record[*Key]) bool {
-		raise(key, r.newest().Newest().Version, 0)
-		return true
-	})
-	phaseTable.on(src).index.Scan(func(id string, r *Record[*phaseRecord]) bool {
-		raise(PhaseKey(id), r.newest().now.Version, 0)
-		return true
-	})
-	raise(messagePrefix, src.lastMessage(), 0)
-	leaseTable.on(src).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
-		raise(key, 0, r.newest().now.Generation)
-		return true
-	})
-	fileChangeTable.on(src).index.Scan(func(_ string, r *Record[*boardpb.FileChange]) bool {
-		if c := r.newest(); b.reached(FileKey(c.File)) > 0 {
+	floorTable.walk(src, func(f *boardpb.Floor) bool { raise(f.Key, f.Version, f.Generation); return true })
+	entryTable.walk(src, func(k *Key) bool { raise(k.Newest().Key, k.Newest().Version, 0); return true })
+	phaseTable.walk(src, func(p *phaseRecord) bool { raise(PhaseKey(p.now.Id), p.now.Version, 0); return true })
+	raise(messagePrefix, src.LastMessage(), 0)
+	leaseTable.walk(src, func(l *leaseRecord) bool { raise(l.now.Key, 0, l.now.Generation); return true })
+	fileChangeTable.walk(src, func(c *boardpb.FileChange) bool {
+		if b.reached(FileKey(c.File)) > 0 {
 			raise(FileKey(c.File), c.Version, 0)
 		}
 		return true

@@ -53,7 +53,7 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
-	if hasLevel2Field(r.ProtoReflect()) {
+	if isOfJob(r) || hasLevel2Field(r.ProtoReflect()) {
 		return Level2
 	}
 	return 1

@@ -109,6 +109,8 @@ func level2Feature(r *boardpb.SnapshotRecord) string {
 // a board, so it inspects them without reflection.
 func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	switch v := r.Record.(type) {
+	case *boardpb.SnapshotRecord_Job, *boardpb.SnapshotRecord_ForkSource:
+		return nil
 	case *boardpb.SnapshotRecord_Entry:
 		if v.Entry.Appended {
 			r = proto.CloneOf(r)
@@ -185,6 +187,8 @@ func (e *encoder) strippable(r *boardpb.SnapshotRecord) Sum {
 		return e.posted(r.Board, v.Posted)
 	case *boardpb.SnapshotRecord_Usage:
 		return e.usage(r.Board, v.Usage)
+	case *boardpb.SnapshotRecord_Job:
+		return e.job(r.Board, v.Job)
 	}
 	return Sum{}
 }

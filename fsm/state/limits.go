@@ -86,6 +86,11 @@ const (
 	MaxRestoreBytes = 2 << 30   // of all of them
 	RestoreIdleMs   = 900_000   // then what was brought is given up
 
+	SmallBoardBytes      = 128 << 10 // up to here a restore, a fork or a change of namespaces takes one entry
+	CompactPerStep       = 512       // versions and states that one entry of a compaction drops
+	CompactEventsPerStep = 16_384    // and events of each log
+	PauseGraceMs         = 3000      // for renewals after a board was paused
+
 	ExpiriesPerEntry   = 256
 	ClaimScan          = 1024
 	NotesPerSecond     = 10

@@ -17,6 +17,9 @@ func (v *View) Export(each func(*boardpb.SnapshotRecord) error) error {
 		err = b.export(each)
 		return err == nil
 	})
+	if err == nil {
+		err = v.exportForkSource(each)
+	}
 	if err != nil {
 		return err
 	}
@@ -116,6 +119,8 @@ type Loader struct {
 	seen    map[string]bool
 	last    *board           // of the record before
 	entries []*boardpb.Entry // of one key of it, which are not in the state yet: see settle
+
+	forkSource *Loader
 }
 
 // NewLoader starts with nothing.
@@ -128,6 +133,10 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 	if d := r.GetDigest(); d != nil {
 		return l.loadDigest(d)
 	}
+	if data := r.GetForkSource(); data != nil {
+		return l.loadForkSource(data)
+	}
+	l.s.meter.spend(1)
 	if h := r.GetHead(); h != nil {
 		return l.loadHead(h)
 	}
@@ -321,6 +330,9 @@ func (l *Loader) Finish(h *boardpb.SnapshotHeader) (*State, error) {
 	}
 	if got := s.Digest().Bytes(); h.Applied > 0 && !bytes.Equal(got[:], h.Digest) {
 		return nil, fmt.Errorf("the snapshot at index %d does not add up to its digest: it was written by a broken node or binary", h.Applied)
+	}
+	if err := l.restoreJobInput(); err != nil {
+		return nil, err
 	}
 	return s, nil
 }

@@ -125,6 +125,7 @@ func (b *board) followCites(old, k *Key) {
 }
 
 func (b *board) cite(e *boardpb.Entry, on bool) {
+	b.meter.spend(1 + len(e.Cites))
 	if len(e.Cites) > 0 {
 		b.shared = nil
 	}

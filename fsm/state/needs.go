@@ -104,6 +104,7 @@ func (b *board) followNeeds(key string, old, l *boardpb.Lease) {
 		b.neededBy.Delete(need + "\x00" + key)
 	}
 	for _, need := range is {
+		b.meter.spend(1)
 		b.neededBy.Insert(need + "\x00" + key)
 	}
 }
@@ -121,7 +122,7 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		}
 		return true
 	})
-	leaseTable.on(b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		if l := r.newest().now; l.Unmet != unmet[key] || l.Dependents != dependents[key] {
 			each(l, unmet[key], dependents[key])
 		}

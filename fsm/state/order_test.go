@@ -44,7 +44,7 @@ func TestItemsInTheOrderOfTheirRevsStayInTheirOwnWithinOne(t *testing.T) {
 		}
 		want := slices.Clone(items)
 		slices.SortStableFunc(want, func(x, y datedItem) int { return cmp.Compare(x.rev, y.rev) })
-		if got := byRev(items); !slices.Equal(got, want) {
+		if got := byRev(items, nil); !slices.Equal(got, want) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 // Reads go through it one by one, and it notes when one of them does not reach back that
 // far: only what a read really looks at may make it fail.
 type past struct {
+	meter     *meter
 	rev       uint64
 	forgotten uint64 // below it, keys may have existed of which nothing is left
 	lack      uint64 // the lowest rev at which everything looked at is known; 0: rev is
@@ -21,7 +22,7 @@ type past struct {
 // Whatever was read from it holds only if Lack is 0 afterwards. One goroutine may use it.
 func (b *Board) At(rev uint64) *Board {
 	then := *b
-	then.past, then.rests = &past{rev: rev, forgotten: b.head.forgottenRev}, nil
+	then.past, then.rests = &past{meter: b.meter, rev: rev, forgotten: b.head.forgottenRev}, nil
 	return &then
 }
 
@@ -77,6 +78,7 @@ func (r *reach) look() {
 
 // key is what a key was at the rev, or nil if it had no record.
 func (p *past) key(k *Key) *Key {
+	p.meter.spend(1)
 	if k == nil {
 		p.miss(p.forgotten)
 		return nil
@@ -125,6 +127,7 @@ func (p *past) keys(each func(key string, k *Key) bool) func(key string, k *Key)
 
 // lease is the state a lease record had at the rev, or nil if there was none.
 func (p *past) lease(rec *leaseRecord) *boardpb.Lease {
+	p.meter.spend(1)
 	if rec == nil {
 		p.miss(p.forgotten)
 		return nil

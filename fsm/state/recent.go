@@ -156,6 +156,7 @@ func (b *board) addCurrent(space *Space, e *boardpb.Entry) { b.current.add(b.ite
 
 // item is an entry as an item that is current from now on.
 func (b *board) item(space *Space, e *boardpb.Entry) Current {
+	b.meter.spend(1)
 	c := Current{Entry: e, Space: -1}
 	if space != nil {
 		c = space.Item(e)
@@ -173,7 +174,8 @@ func (b *board) forgetCurrent(at uint64, e *boardpb.Entry) {
 // orderCurrent makes the order of a board's items anew, of all there are.
 func (b *board) orderCurrent(all []datedItem) {
 	b.current = order{}
-	for _, i := range byRev(all) {
+	for _, i := range byRev(all, b.meter) {
+		b.meter.spend(1)
 		b.current.add(i.Current)
 	}
 }
@@ -186,16 +188,18 @@ type datedItem struct {
 
 // byRev puts items in the order of their revs, by some bits of them at a time, and leaves those of one
 // rev as they are. It uses the slice.
-func byRev(items []datedItem) []datedItem {
+func byRev(items []datedItem, m *meter) []datedItem {
 	const bits = 8 // in one pass
 	top := uint64(0)
 	for i := range items {
+		m.spendLittle(i)
 		top = max(top, items[i].rev)
 	}
 	sorted := make([]datedItem, len(items))
 	for shift := 0; top>>shift > 0; shift += bits {
 		var next [1 << bits]int // where the next item with these bits goes
 		for i := range items {
+			m.spendLittle(i)
 			next[items[i].rev>>shift%(1<<bits)]++
 		}
 		before := 0
@@ -203,6 +207,7 @@ func byRev(items []datedItem) []datedItem {
 			next[i], before = before, before+n
 		}
 		for i := range items {
+			m.spendLittle(i)
 			at := &next[items[i].rev>>shift%(1<<bits)]
 			sorted[*at] = items[i]
 			*at++

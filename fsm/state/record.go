@@ -55,24 +55,27 @@ type Table[V any] struct {
 	published Index[V]
 	dirty     bool
 	garbage   *garbage
+	meter     *meter
 	last      struct { // what was asked for last, or put: a command asks for it many times
 		key    string
 		record *Record[V] // nil: there is none
 	}
 }
 
-func newTable[V any](g *garbage) *Table[V] {
+func newTable[V any](g *garbage, m *meter) *Table[V] {
 	return &Table[V]{
 		records: map[string]*Record[V]{},
 		index:   btree.NewMap[string, *Record[V]](32),
 		dirty:   true,
 		garbage: g,
+		meter:   m,
 	}
 }
 
 // record is that of a key, or nil.
 func (t *Table[V]) record(key string) *Record[V] {
 	if t.last.key != key {
+		t.meter.spend(1)
 		t.last.key, t.last.record = key, t.records[key]
 	}
 	return t.last.record
@@ -124,6 +127,14 @@ func (t *Table[V]) drop(at uint64, key string) (was Sum) {
 	t.index.Delete(key)
 	t.dirty = true
 	return was
+}
+
+// scan calls each for the records in order, until it answers false.
+func (t *Table[V]) scan(each func(key string, r *Record[V]) bool) {
+	t.index.Scan(func(key string, r *Record[V]) bool {
+		t.meter.spend(1)
+		return each(key, r)
+	})
 }
 
 func (t *Table[V]) len() int { return len(t.records) }

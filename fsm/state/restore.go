@@ -1,9 +1,12 @@
 package state
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 
 	"google.golang.org/protobuf/encoding/protodelim"
@@ -35,7 +38,7 @@ func (x *Txn) PutPart(p *boardpb.RestorePart) { partTable.put(x, numberKey(p.Par
 
 // DropParts gives up what was brought.
 func (x *Txn) DropParts() {
-	partTable.on(x.b).index.Scan(func(key string, _ *Record[*boardpb.RestorePart]) bool {
+	partTable.on(x.b).scan(func(key string, _ *Record[*boardpb.RestorePart]) bool {
 		partTable.put(x, key, nil, true)
 		return true
 	})
@@ -62,17 +65,24 @@ func partsDeadline(b *board, p *boardpb.RestorePart) Deadline {
 
 // brought reads the records that the parts hold. Each is of the board name.
 func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err error) {
-	var all []byte
-	partTable.on(s.boards[ClusterBoard]).index.Scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
-		all = append(all, r.newest().Data...)
+	var parts []io.Reader
+	var total int64
+	partTable.on(s.boards[ClusterBoard]).scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
+		parts, total = append(parts, bytes.NewReader(r.newest().Data)), total+int64(len(r.newest().Data))
 		return true
 	})
-	for in := bytes.NewReader(all); in.Len() > 0; {
+	for in := bufio.NewReaderSize(io.MultiReader(parts...), 64<<10); ; {
+		next, _ := in.Peek(binary.MaxVarintLen64) // fewer bytes at the end
+		if len(next) == 0 {
+			return records, nil
+		}
+		size, _ := binary.Uvarint(next)
+		s.meter.spend(3 + int(min(size, MaxValueBytes))/bytesPerWork)
 		r := &boardpb.SnapshotRecord{}
-		if err := (protodelim.UnmarshalOptions{MaxSize: -1}).UnmarshalFrom(in, r); err != nil {
+		if err := (protodelim.UnmarshalOptions{MaxSize: total}).UnmarshalFrom(in, r); err != nil {
 			return nil, fmt.Errorf("they end within record %d, or it is none", len(records)+1)
 		}
-		if r.Board != name || r.GetHead() != nil && r.GetHead().Name != name || r.GetDigest() != nil || r.GetRestorePart() != nil {
+		if r.Board != name || r.GetHead() != nil && r.GetHead().Name != name || r.GetDigest() != nil || r.GetRestorePart() != nil || isOfJob(r) {
 			return nil, fmt.Errorf("record %d is not of board %s", len(records)+1, name)
 		}
 		if !s.AtLevel(Level2) && RecordLevel(r) == Level2 { // an older node finds another digest, and refuses too
@@ -80,7 +90,6 @@ func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err err
 		}
 		records = append(records, r)
 	}
-	return records, nil
 }
 
 // Restore makes the board that the parts hold, in the place of the one of that name, under a
@@ -94,7 +103,7 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	if err != nil {
 		return err
 	}
-	saved, err := folded(name, records)
+	saved, err := s.folded(name, records)
 	if err != nil {
 		return err
 	}
@@ -103,13 +112,18 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	}
 	// Whoever wrote the file may have written anything. What is made of it must be what a node
 	// would write of it again, or the next snapshot would be refused by every node.
+	brought := len(records)
 	records = records[:0]
 	saved.Export(func(r *boardpb.SnapshotRecord) error { // which never fails by itself
-		records = append(records, &boardpb.SnapshotRecord{Board: r.Board, Record: r.Record, Note: r.Note})
+		s.meter.spend(2)
+		records = append(records, r)
 		return nil
 	})
-	if again, err := folded(name, records); err != nil || again.Digest() != saved.Digest() {
-		return errors.Join(errors.New("they are no board that a node would have saved"), err)
+	// A job loads them into a scratch State, so it needs this proof only if a record replaced another.
+	if !s.isScratch || len(records) != brought {
+		if again, err := s.folded(name, records); err != nil || again.Digest() != saved.Digest() {
+			return errors.Join(errors.New("they are no board that a node would have saved"), err)
+		}
 	}
 	if changes, notes, _ := Retention(saved.settings); Hoards(saved.settings) && changes+notes > s.EventRoom(name) {
 		return fmt.Errorf("it is set to keep %d events, and the boards set above the default may keep %d together", changes+notes, uint64(MaxEvents))
@@ -138,13 +152,13 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 
 // folded is the board that records add up to. Where they are so wrong that the fold panics, that
 // is an error: nothing of it is kept.
-func folded(name string, records []*boardpb.SnapshotRecord) (b *Board, err error) {
+func (s *State) folded(name string, records []*boardpb.SnapshotRecord) (b *Board, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			b, err = nil, fmt.Errorf("they are no board: %v", p)
 		}
 	}()
-	fold := NewReplay()
+	fold := &Replay{newLoader(newState(new(garbage), s.meter))}
 	for _, r := range records {
 		if err := fold.Take(r); err != nil {
 			return nil, err
@@ -183,7 +197,7 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 // and items that wait for their time; and the loops that have not ended. Linear in both: an
 // operator's act. What this Txn staged does not show.
 func (x *Txn) Unfinished() (held, waiting, loops []string) {
-	leaseTable.on(x.b).index.Scan(func(key string, r *Record[*leaseRecord]) bool {
+	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		switch l := r.newest().now; {
 		case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
 			held = append(held, key)
@@ -192,7 +206,7 @@ func (x *Txn) Unfinished() (held, waiting, loops []string) {
 		}
 		return true
 	})
-	loopTable.on(x.b).index.Scan(func(id string, r *Record[*boardpb.Loop]) bool {
+	loopTable.on(x.b).scan(func(id string, r *Record[*boardpb.Loop]) bool {
 		if r.newest().State != boardpb.LoopState_LOOP_STATE_ENDED {
 			loops = append(loops, id)
 		}

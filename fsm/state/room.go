@@ -152,10 +152,31 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 // CompactBefore gives up what no read at a rev or above needs: versions and states that it
 // or an earlier one replaced, and events before it. It costs what it gives up: an operator's act.
 func (x *Txn) CompactBefore(rev uint64) {
-	x.dropOld(1<<31, func(replaced uint64) bool { return replaced <= rev })
-	x.dropFileChanges(func(c *boardpb.FileChange) bool { return c.Rev <= rev })
+	x.compact(rev, func(replaced uint64) bool { return replaced <= rev })
+}
+
+// CompactSome stages a bounded part of CompactBefore, the oldest first, and tells whether that was all.
+func (x *Txn) CompactSome(rev uint64) (done bool) {
+	left := CompactPerStep
+	x.compact(rev, func(replaced uint64) bool {
+		if replaced <= rev {
+			left--
+		}
+		return replaced <= rev && left >= 0
+	})
+	for _, log := range []*eventLog{&x.b.changes, &x.b.notes} {
+		if last := log.first + CompactEventsPerStep; last < log.next {
+			x.compactEvents = min(x.compactEvents, log.at(last).Rev+1)
+		}
+	}
+	return (left >= 0 || x.changed == 0) && x.compactEvents == rev
+}
+
+func (x *Txn) compact(rev uint64, more func(replaced uint64) bool) {
+	x.dropOld(1<<31, more)
+	x.dropFileChanges(func(c *boardpb.FileChange) bool { return more(c.Rev) })
 	if x.AtLevel(Level2) {
-		x.dropOldPhaseData(func(replaced uint64) bool { return replaced <= rev })
+		x.dropOldPhaseData(more)
 	}
 	x.compactEvents = rev
 	x.head.compactedRev = max(x.head.compactedRev, rev)
@@ -167,6 +188,7 @@ func (x *Txn) trimEvents(log *eventLog, trimmed *uint64) {
 		if rev, _ := log.oldest(); rev >= x.compactEvents {
 			return
 		}
+		x.s.meter.spendLittle(int(log.first))
 		rev, sum := log.dropFirst()
 		*trimmed = rev
 		x.account(sum, Sum{})
@@ -195,6 +217,7 @@ func (b *board) followVersions(key string, old, k *Key) {
 		return
 	}
 	for i := len(k.versions) - 2; i >= 0 && k.versions[i].Version >= known; i-- {
+		b.meter.spend(1)
 		b.old.Set(replaced{k.versions[i+1].Rev, k.versions[i].Version, key})
 	}
 }

@@ -280,6 +280,7 @@ func followStates[V dated](b *board, of stateOf, old, rec *states[V]) {
 		}
 	}
 	for i := from; i < len(after); i++ {
+		b.meter.spend(1)
 		b.old.Set(replaced{rec.replacedAt(i), of.kind, of.key})
 	}
 }

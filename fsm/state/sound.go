@@ -18,13 +18,13 @@ func (b *board) sound() error {
 	h := &b.head
 	s.must(h.rev > 0 && h.rev < most/perRev && h.nextQueuePos < most && h.versionFloor < most && h.generationFloor < most &&
 		h.restores < most/RestoredGenerations/2, "its numbers are out of bounds")
-	floorTable.on(b).index.Scan(func(key string, r *Record[*boardpb.Floor]) bool {
+	floorTable.on(b).scan(func(key string, r *Record[*boardpb.Floor]) bool {
 		f := r.newest()
 		return s.must(f.Version < most && f.Generation < most, "the floor of %q is out of bounds", key)
 	})
-	entryTable.on(b).index.Scan(func(key string, r *Record[*Key]) bool { return s.key(key, r.newest()) })
-	leaseTable.on(b).index.Scan(func(key string, r *Record[*leaseRecord]) bool { return s.lease(key, r.newest()) })
-	loopTable.on(b).index.Scan(func(id string, r *Record[*boardpb.Loop]) bool {
+	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool { return s.key(key, r.newest()) })
+	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool { return s.lease(key, r.newest()) })
+	loopTable.on(b).scan(func(id string, r *Record[*boardpb.Loop]) bool {
 		l := r.newest()
 		return s.must(l.Id == id && id != "" && l.Principal != "" && l.State > 0 && l.State <= boardpb.LoopState_LOOP_STATE_ENDED &&
 			l.Floor > 0 && l.Floor < most && within(l.CheckTMs, l.LastTMs, l.RenewedTMs, l.TtlMs), "loop %q is incomplete", id)
@@ -33,7 +33,7 @@ func (b *board) sound() error {
 		b.miscountedNeeds(func(l *boardpb.Lease, _, _ uint32) { s.must(false, "the prerequisites of %q do not add up", l.Key) })
 	}
 	s.phases()
-	waitTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.Wait]) bool {
+	waitTable.on(b).scan(func(_ string, r *Record[*boardpb.Wait]) bool {
 		w := r.newest()
 		_, loop := loopTable.on(b).get(w.Loop)
 		return s.must(loop && w.Number > 0 && ofOneKind(w) && within(w.UntilTMs), "a claim that waits is incomplete")
@@ -48,7 +48,7 @@ func (b *board) sound() error {
 			rev, sub = ev.Rev, ev.Sub
 		}
 	}
-	markTable.on(b).index.Scan(func(ref string, r *Record[*boardpb.Invalidation]) bool {
+	markTable.on(b).scan(func(ref string, r *Record[*boardpb.Invalidation]) bool {
 		v := r.newest()
 		s.bytes += MarkBytes(v)
 		return s.must(v.Ref == ref && v.Rev <= h.rev, "the mark of %q is not of this board", ref)
@@ -83,6 +83,7 @@ type soundness struct {
 
 // must keeps the first thing that does not hold, and tells whether to go on.
 func (s *soundness) must(holds bool, format string, args ...any) bool {
+	s.b.meter.spend(1)
 	if !holds && s.err == nil {
 		s.err = fmt.Errorf(format, args...)
 	}
@@ -134,7 +135,7 @@ func soundOrder(l *boardpb.Lease) bool {
 
 func (s *soundness) messages() {
 	last := uint64(0)
-	messageTable.on(s.b).index.Scan(func(_ string, r *Record[*boardpb.Posted]) bool {
+	messageTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
 		p := r.newest()
 		m := p.Message
 		s.bytes += MessageBytes(p)
@@ -144,7 +145,7 @@ func (s *soundness) messages() {
 		last = m.Sequence
 		return s.must(m.Parent == 0 || m.Parent < m.Sequence && parent != nil && parent.Desk == m.Desk, "message %d answers none of its desk", m.Sequence)
 	})
-	watermarkTable.on(s.b).index.Scan(func(_ string, r *Record[*boardpb.Watermark]) bool {
+	watermarkTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Watermark]) bool {
 		w := r.newest()
 		s.bytes += WatermarkBytes
 		return s.must(w.Principal != "" && len(w.PresentAbove) <= MaxPresent && w.Version <= s.b.head.rev, "a watermark of %q is incomplete", w.Principal)
@@ -167,10 +168,10 @@ func (s *soundness) phase(id string, rec *phaseRecord) bool {
 }
 
 func (s *soundness) phases() {
-	phaseTable.on(s.b).index.Scan(func(id string, r *Record[*phaseRecord]) bool {
+	phaseTable.on(s.b).scan(func(id string, r *Record[*phaseRecord]) bool {
 		return s.phase(id, r.newest())
 	})
-	phaseDataTable.on(s.b).index.Scan(func(id string, r *Record[*dataRecord]) bool {
+	phaseDataTable.on(s.b).scan(func(id string, r *Record[*dataRecord]) bool {
 		last := uint64(0)
 		for _, d := range r.newest().versions {
 			s.bytes += PhaseBytes(d)
@@ -179,13 +180,13 @@ func (s *soundness) phases() {
 		}
 		return s.must(len(r.newest().versions) <= PhaseVersions, "phase %q has %d versions of its data", id, len(r.newest().versions))
 	})
-	disputeTable.on(s.b).index.Scan(func(_ string, r *Record[*boardpb.PhaseConflict]) bool {
+	disputeTable.on(s.b).scan(func(_ string, r *Record[*boardpb.PhaseConflict]) bool {
 		c := r.newest()
 		_, phase := phaseTable.on(s.b).get(c.Phase)
 		s.bytes += ConflictBytes(c)
 		return s.must(phase, "a conflict is of no phase")
 	})
-	pastPhaseTable.on(s.b).index.Scan(func(_ string, r *Record[*boardpb.PastPhase]) bool {
+	pastPhaseTable.on(s.b).scan(func(_ string, r *Record[*boardpb.PastPhase]) bool {
 		s.bytes += PastPhaseBytes(r.newest())
 		return s.must(r.newest().Phase != nil, "a phase of an earlier execution is empty")
 	})

@@ -17,10 +17,14 @@ type State struct {
 	boards  map[string]*board      // with "", which keeps the idempotency keys of cluster commands
 
 	applied, term uint64
-	deadlines     *btree.BTreeG[Deadline]
-	delays        *btree.BTreeG[Deadline] // those of the kinds DeadlineDelay and DeadlineWait once more
-	digests       []digestAt              // of the last entries, oldest first; Views share the array
-	garbage       garbage
+	deadlines     *schedule
+	delays        *schedule  // those of the kinds DeadlineDelay and DeadlineWait once more
+	digests       []digestAt // of the last entries, oldest first; Views share the array
+	garbage       *garbage
+	meter         *meter
+	preparation   *preparation // of the job
+	forkSource    *published   // what the job forks
+	isScratch     bool
 	touched       map[string]*board              // since the last publication
 	shown         *btree.Map[string, *published] // what was last published of each board; Views hold copies
 	stale         []*board                       // whose head changed since the last digest
@@ -42,12 +46,17 @@ type digestAt struct {
 }
 
 // New is the state before the first entry.
-func New() *State {
+func New() *State { return newState(new(garbage), new(meter)) }
+
+func newState(g *garbage, m *meter) *State {
 	s := &State{
+		garbage:   g,
+		meter:     m,
+		enc:       encoder{meter: m},
 		cluster:   &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
 		boards:    map[string]*board{},
-		deadlines: newDeadlines(),
-		delays:    newDeadlines(),
+		deadlines: newSchedule(),
+		delays:    newSchedule(),
 		touched:   map[string]*board{},
 		shown:     btree.NewMap[string, *published](8),
 	}
@@ -109,6 +118,7 @@ func (s *State) Begin(index, term, floor uint64) {
 // End closes an entry: its digest is remembered.
 func (s *State) End() {
 	s.digests = append(s.digests, digestAt{s.applied, s.Digest()})
+	s.pinForkSource()
 	if len(s.digests) > 2*DigestsKept {
 		s.digests = append([]digestAt(nil), s.digests[len(s.digests)-DigestsKept:]...)
 	}
@@ -180,22 +190,13 @@ func (s *State) CreateBoard(name, incarnation string, settings *boardpb.BoardSet
 	s.touch(b)
 }
 
-// DropBoard removes a board completely. It costs what the board holds: an operator's act.
+// DropBoard removes a board completely.
 func (s *State) DropBoard(name string) {
 	s.Digest() // counts every stale head, this board's too
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
-	var due []Deadline
-	s.deadlines.Scan(func(d Deadline) bool {
-		if d.Board == name {
-			due = append(due, d)
-		}
-		return true
-	})
-	for _, d := range due {
-		s.deadlines.Delete(d)
-		s.delays.Delete(d)
-	}
+	s.deadlines.replace(name, nil)
+	s.delays.replace(name, nil)
 	for id := range b.wanted.ids {
 		s.served = append(s.served, Served{name, id, nil})
 	}
@@ -275,7 +276,7 @@ func (s *State) AnyDue() bool {
 
 // Due lists up to limit deadlines that have come, in their order.
 func (s *State) Due(limit int) []Deadline {
-	due := s.dueOf(s.deadlines, limit)
+	due := s.dueOf(s.deadlines.Scan, limit)
 	s.delaysInGrace(func(d Deadline) bool {
 		if len(due) < limit {
 			due = append(due, d)
@@ -287,11 +288,11 @@ func (s *State) Due(limit int) []Deadline {
 
 // DueLeases lists up to limit leases and delays of one board whose deadline has come.
 func (s *State) DueLeases(board string, limit int) []Deadline {
-	return s.dueOf(s.boards[board].due, limit)
+	return s.dueOf(s.boards[board].due.Scan, limit)
 }
 
-func (s *State) dueOf(tree *btree.BTreeG[Deadline], limit int) (due []Deadline) {
-	tree.Scan(func(d Deadline) bool {
+func (s *State) dueOf(scan func(func(Deadline) bool), limit int) (due []Deadline) {
+	scan(func(d Deadline) bool {
 		// Passed falls as T rises, so the first that has not passed ends the scan.
 		if len(due) == limit || !s.Passed(d.T) {
 			return false

@@ -51,7 +51,7 @@ type anyTable interface {
 }
 
 func (t *table[V, S]) describe() *descriptor           { return &t.descriptor }
-func (t *table[V, S]) create(s *State) any             { return newTable[V](&s.garbage) }
+func (t *table[V, S]) create(s *State) any             { return newTable[V](s.garbage, s.meter) }
 func (t *table[V, S]) newStaged() interface{ reset() } { return new(staged[S]) }
 func (t *table[V, S]) publish(b *board)                { b.indexes[t.position] = t.on(b).publish() }
 
@@ -74,6 +74,14 @@ func (t *table[V, S]) all(p *published, each func(V) bool) bool {
 	ok := true
 	t.in(p).ascend("", p.at, func(_ string, v V) bool { ok = each(v); return ok })
 	return ok
+}
+
+// walk is all for the source of a fork, where it counts as work.
+func (t *table[V, S]) walk(b *Board, each func(V) bool) {
+	t.all(b.published, func(v V) bool {
+		b.meter.spend(1)
+		return each(v)
+	})
 }
 
 // custom describes a table whose values are not single snapshot records.

@@ -31,4 +31,5 @@ var tables, tableByArm = listTables(
 	plain(fileChangeTable, "file_change", byNumber((*boardpb.FileChange).GetNumber), (*encoder).fileChange, descriptor{fork: (*forking).fileChanges}),
 	plain(seenTable, "file_seen", (*boardpb.FileSeen).GetLoop, (*encoder).fileSeen, descriptor{}),
 	plain(memberTable, "member", (*boardpb.Member).GetName, (*encoder).member, descriptor{}),
+	plain(jobTable, "job", func(*boardpb.Job) string { return jobKey }, (*encoder).job, descriptor{}),
 )

@@ -250,6 +250,7 @@ func (x *Txn) Lease(key string) *boardpb.Lease {
 // PutLease replaces a lease record. Its place in the queue follows from its state, and
 // the number of live leases of the loops concerned is kept.
 func (x *Txn) PutLease(l *boardpb.Lease) {
+	x.s.meter.spend(leaseWork)
 	old := x.Lease(l.Key)
 	x.notePosting(old, l)
 	x.linkNeeds(old, l)

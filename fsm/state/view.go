@@ -20,6 +20,8 @@ type View struct {
 	next          int64
 	pending       bool
 	overdue       bool
+	preparedJob   uint64
+	forkSource    *published
 }
 
 // published is what a View holds of one board: copies of indexes, which share their
@@ -59,6 +61,12 @@ func (s *State) Publish(last *View) *View {
 	if d, ok := s.deadlines.Min(); ok {
 		v.next, v.pending = d.T, true
 		v.overdue = s.AnyDue()
+	}
+	if j := s.Job(); j != nil {
+		v.overdue, v.forkSource = true, s.forkSource
+		if p := s.preparation; p != nil && p.result != nil {
+			v.preparedJob = j.Id
+		}
 	}
 	return v
 }
@@ -110,7 +118,7 @@ func (v *View) DigestAt(index uint64) ([16]byte, bool) {
 // Deadline is the earliest pending one, a lower bound in board time.
 func (v *View) Deadline() (next int64, pending bool) { return v.next, v.pending }
 
-// Overdue tells that deadlines are due which the bounded step left: tick at once.
+// Overdue tells that deadlines are due which the bounded step left, or that a job is running: tick at once.
 func (v *View) Overdue() bool { return v.overdue }
 
 // BoardNames lists the boards in order, without the implicit default.
@@ -163,6 +171,7 @@ type Board struct {
 	execution string          // not "": only what was written in it
 	scope     *executionScope // set together with execution
 	rests     *ancestry       // nil until a mark is asked for
+	meter     *meter          // set for the source of a fork
 }
 
 func (b *Board) Name() string                     { return b.name }

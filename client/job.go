@@ -1,0 +1,37 @@
+package client
+
+import (
+	"context"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// outwaitsJob tells an answer after which a command of the cluster is sent again for as long as it takes.
+// A write to a paused board keeps its usual timeout.
+func (r request) outwaitsJob(res *boardpb.Result) bool {
+	return res.WaitsForJob() && r.apply.GetCommand().GetBoard() == ""
+}
+
+// callPastJob repeats a call while the cluster says that a job is running. Config.Timeout bounds the
+// time between two such answers, and only the context bounds the whole.
+func (c *Client) callPastJob(ctx context.Context, req request) (answer, error) {
+	ans, err := c.call(ctx, req)
+	uncertain := false
+	for err == nil && req.outwaitsJob(ans.result) {
+		last := ans.result
+		uncertain = uncertain || ans.uncertain || last.RunsAsJob()
+		if err = c.rest(ctx, shortestTry); err == nil {
+			ans, err = c.call(ctx, req)
+		}
+		switch {
+		case err == nil && !hidesEarlierTries(req.apply.Command, ans.result):
+		case last.RunsAsJob():
+			return answer{}, &Error{Result: last, cause: contextError(ctx)}
+		case uncertain:
+			return answer{}, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, contextError(ctx), "an answer was lost, and then: %s", last.Message)
+		case err != nil && CodeOf(err) == boardpb.Code_CODE_UNSPECIFIED:
+			return answer{}, &Error{Result: last, cause: err}
+		}
+	}
+	return ans, err
+}

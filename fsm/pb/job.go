@@ -1,0 +1,24 @@
+package boardpb
+
+// FieldJob marks an answer of the code unavailable that only asks for patience. If it is unknown whether
+// the command was done, the command runs as a Job. Otherwise the command must wait for another one's.
+const FieldJob = "job"
+
+// WaitsForJob tells whether the same command, sent again, gets its real answer once a Job has ended.
+func (r *Result) WaitsForJob() bool {
+	return r.GetCode() == Code_CODE_UNAVAILABLE && r.Field == FieldJob
+}
+
+// RunsAsJob tells whether the command has begun, and goes on whether or not its caller stays.
+func (r *Result) RunsAsJob() bool {
+	return r.WaitsForJob() && r.Proposed == Proposed_PROPOSED_UNKNOWN
+}
+
+// MayRunAsJob tells whether the work of a command grows with a board.
+func (c *Command) MayRunAsJob() bool {
+	switch c.GetOp().(type) {
+	case *Command_BoardRestore, *Command_BoardFork, *Command_BoardSet, *Command_BoardCompact:
+		return true
+	}
+	return false
+}

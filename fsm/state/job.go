@@ -1,0 +1,229 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A job is a command whose work grows with a board, spread over many log entries. Only its record and its
+// input are replicated: the parts of a restore, the source of a fork as it was, or a paused board. Each node
+// prepares the new board from these in a scratch State that no View shows. The preparation is a coroutine
+// that ticks resume, so it never runs beside a command. One last entry adopts the board.
+
+var jobTable = new(plainTable[*boardpb.Job]) // constant: one record at most, on the cluster's board
+
+const jobKey = "job"
+
+// preparation is this node's progress with the job.
+type preparation struct {
+	scratch *State
+	resume  func() (struct{}, bool)
+	stop    func()
+	steps   uint64
+	result  *boardpb.Result // nil until it is complete
+}
+
+// Job is the running job, or nil. Callers must not change it.
+func (s *State) Job() *boardpb.Job {
+	j, _ := jobTable.on(s.boards[ClusterBoard]).get(jobKey)
+	return j
+}
+
+// PutJob starts the job, or records its progress.
+func (s *State) PutJob(j *boardpb.Job) {
+	x := s.BeginTxn(ClusterBoard, nil)
+	jobTable.put(x, jobKey, j, false)
+	x.Commit()
+	s.pauseInput(true)
+}
+
+// EndJob removes the job, if there is one, and tells its result to the calls that wait for it.
+func (s *State) EndJob(r *boardpb.Result) {
+	c := s.Job().GetCommand()
+	if c == nil {
+		return
+	}
+	s.pauseInput(false)
+	s.AbandonPreparation()
+	s.forkSource = nil
+	x := s.BeginTxn(ClusterBoard, nil)
+	jobTable.put(x, jobKey, nil, true)
+	x.Commit()
+	s.served = append(s.served, Served{ClusterBoard, WaitID(Principal(c.Actor), "", 0, c.IdempotencyKey), r})
+	if o := c.GetBoardSet(); o != nil && s.boards[o.Name].active.Len()+s.boards[o.Name].holdings.Len() > 0 {
+		// Nobody could renew while the board was paused.
+		s.SetCluster(func(c *boardpb.ClusterRecord) {
+			c.GraceUntilMs = max(c.GraceUntilMs, c.TMs+min(c.GraceMs, PauseGraceMs))
+		})
+	}
+}
+
+// pauseInput keeps expiry away from what the job reads. The parts of a restore are on the cluster's board.
+func (s *State) pauseInput(paused bool) {
+	switch o := s.Job().GetCommand().GetOp().(type) {
+	case *boardpb.Command_BoardRestore:
+		s.deadlines.pause(ClusterBoard, paused)
+	case *boardpb.Command_BoardSet:
+		s.deadlines.pause(o.BoardSet.Name, paused)
+		s.delays.pause(o.BoardSet.Name, paused)
+	}
+}
+
+// Paused tells whether a board must not change, because the job indexes it for other namespaces.
+func (s *State) Paused(board string) bool { return s.delays.paused[board] }
+
+// IsLarge tells whether work on a whole board must be a job.
+func (s *State) IsLarge(board string) bool {
+	b := s.boards[board]
+	uncounted := entryTable.on(b).len() + floorTable.on(b).len() // tombstones and floors have no live bytes
+	return s.AtLevel(Level2) && b.head.liveBytes+entryOverhead*uint64(uncounted) > SmallBoardBytes
+}
+
+// Prepare runs build until it has had that many steps in all. It returns the scratch State, and the
+// result once there is one. Only the first call's build is used.
+func (s *State) Prepare(steps uint64, build func(scratch *State) *boardpb.Result) (*State, *boardpb.Result) {
+	p := s.preparation
+	if p == nil {
+		p = &preparation{scratch: s.newScratch()}
+		p.resume, p.stop = iter.Pull(func(yield func(struct{}) bool) {
+			defer func() {
+				if cause := recover(); cause != nil {
+					p.result = &boardpb.Result{Code: boardpb.Code_CODE_INTERNAL, Message: fmt.Sprintf("the state machine failed on this command: %v", cause),
+						Hint: "nothing was changed; report it with the log of a node"}
+				}
+			}()
+			s.meter.yield = yield
+			r := build(p.scratch)
+			p.scratch.Digest() // hashes what commits have put off
+			p.result = r
+		})
+		s.preparation = p
+	}
+	for ; p.result == nil && p.steps < steps; p.steps++ {
+		s.meter.until = s.meter.spent + WorkPerStep
+		p.resume()
+		s.meter.until = 0
+	}
+	return p.scratch, p.result
+}
+
+// AbandonPreparation ends the coroutine, which the garbage collector would never free.
+func (s *State) AbandonPreparation() {
+	if s.preparation != nil {
+		s.preparation.stop()
+		s.preparation, s.meter.yield = nil, nil
+	}
+}
+
+// newScratch holds the job's input and nothing that changes, so it is the same whenever a node makes it.
+func (s *State) newScratch() *State {
+	j, scratch := s.Job(), newState(s.garbage, s.meter)
+	scratch.isScratch, scratch.cluster, scratch.forkSource = true, j.Cluster, s.forkSource
+	from, to := s.boards[ClusterBoard], scratch.boards[ClusterBoard]
+	to.head.generationFloor, to.tables[partTable.position] = from.head.generationFloor, partTable.on(from)
+	if o := j.Command.GetBoardSet(); o != nil {
+		s.boards[o.Name].publish(s.applied) // now, so that the copy knows which of its trees Views share
+		scratch.boards[o.Name] = new(*s.boards[o.Name])
+	}
+	return scratch
+}
+
+// Adopt puts the prepared board in the place of the one of its name.
+func (s *State) Adopt(name string) {
+	scratch := s.preparation.scratch
+	b := scratch.boards[name]
+	if !s.Paused(name) { // a reindexed board has kept its records and deadlines
+		if s.BoardExists(name) {
+			s.DropBoard(name)
+		}
+		s.sum = s.sum.plus(b.sum).plus(b.counted)
+		s.deadlines.replace(name, scratch.deadlines.boards[name])
+		s.delays.replace(name, scratch.delays.boards[name])
+		s.SetCluster(func(c *boardpb.ClusterRecord) { c.Restores = max(c.Restores, scratch.cluster.Restores) })
+	}
+	s.boards[name] = b
+	s.touch(b)
+}
+
+// Reindex derives the orders of a scratch board for other namespaces. It changes no record.
+func (x *Txn) Reindex(schema *Schema) {
+	x.b.schema = schema
+	x.b.recount()
+}
+
+// KeepsIndexes tells whether a large board can take a schema without a look at its keys.
+func (x *Txn) KeepsIndexes(schema *Schema) bool {
+	return x.s.IsLarge(x.b.name) && slices.EqualFunc(x.b.schema.spaces, schema.spaces, func(a, b *Space) bool {
+		return a.Pattern.text == b.Pattern.text && a.Mode == b.Mode && a.retains() == b.retains()
+	})
+}
+
+// PreparedJob is the id of the job that this node could finish without further work, or 0.
+func (v *View) PreparedJob() uint64 { return v.preparedJob }
+
+// OldestIndex is the lowest log index at which the View reads records.
+func (v *View) OldestIndex() uint64 {
+	if v.forkSource != nil {
+		return v.forkSource.at
+	}
+	return v.applied
+}
+
+// pinForkSource runs at the end of an entry, because records change in place within one.
+func (s *State) pinForkSource() {
+	if o := s.Job().GetCommand().GetBoardFork(); o != nil && s.forkSource == nil {
+		s.forkSource = s.boards[o.From].publish(s.applied)
+	}
+}
+
+// exportForkSource adds the source of a running fork to a snapshot. The live board may have lost that state.
+func (v *View) exportForkSource(each func(*boardpb.SnapshotRecord) error) error {
+	if v.forkSource == nil {
+		return nil
+	}
+	return v.forkSource.export(func(r *boardpb.SnapshotRecord) error {
+		data, err := proto.Marshal(r)
+		if err != nil {
+			return err
+		}
+		return each(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_ForkSource{ForkSource: data}})
+	})
+}
+
+func (l *Loader) loadForkSource(data []byte) error {
+	r := new(boardpb.SnapshotRecord)
+	if err := proto.Unmarshal(data, r); err != nil || isOfJob(r) {
+		return errors.Join(errors.New("a damaged record of the source of a fork"), err)
+	}
+	if l.forkSource == nil {
+		l.forkSource = NewLoader()
+	}
+	return l.forkSource.Load(r)
+}
+
+// restoreJobInput gives a loaded job what it reads.
+func (l *Loader) restoreJobInput() error {
+	l.s.pauseInput(true)
+	if o := l.s.Job().GetCommand().GetBoardFork(); o != nil {
+		if l.forkSource == nil || !l.forkSource.seen[o.From] {
+			return fmt.Errorf("the snapshot lacks the source of the running fork of board %s", o.From)
+		}
+		l.forkSource.settle()
+		l.s.forkSource = l.forkSource.s.boards[o.From].publish(l.s.applied)
+	}
+	return nil
+}
+
+func isOfJob(r *boardpb.SnapshotRecord) bool { return r.GetJob() != nil || r.GetForkSource() != nil }
+
+func (e *encoder) job(board string, j *boardpb.Job) Sum {
+	e.start('j', board)
+	e.message(j, nil)
+	return e.sum()
+}
