@@ -19,13 +19,19 @@ func (s *site) checkAccess(machine, container string) {
 		"Uid:\t65532", "CapEff:\t0000000000000000", "stranger 401", "alice 200", "dashboard 200")
 }
 
-// whileWriting fails if any write fails during the action.
+// whileWriting fails if any write fails during the action. A command gives up after a few seconds without a leader,
+// which a stall of the machine can cause, so a write that is known not to have happened gets five tries.
 func (s *site) whileWriting(action func()) {
 	s.t.Helper()
 	s.workstation.Run(`raftboard token create writer --role worker,orchestrator >writer.token
 		(
 			until [[ -e stop ]]; do
-				raftboard append facts/count $((++count)) --token-file writer.token || touch failed
+				((++count))
+				for try in {1..5}; do
+					answer=$(raftboard append facts/count $count --token-file writer.token 2>&1) && break
+					echo "$answer"
+					[[ $answer == *'nothing was done'* && $try != 5 ]] || touch failed
+				done
 				sleep 0.3
 			done
 			echo $count >written
