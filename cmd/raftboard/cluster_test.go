@@ -159,7 +159,7 @@ func (c *trio) loseNodes(leader string) {
 		c.t.Errorf("a stale read: %q", got)
 	}
 	c.answers("1/3 voters", "status")
-	c.answers("1 of the 3 voters answer", "node", "remove", leader, "--yes")
+	c.answers("raftboard recover", "node", "remove", leader, "--yes")
 }
 
 // answers repeats a command until it prints a text, because an election may come in between.
