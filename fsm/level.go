@@ -40,6 +40,8 @@ func needsLevel2(c *boardpb.Command) bool {
 		return o.Unpark != nil && (o.Unpark.IfGeneration != nil || o.Unpark.Delayed)
 	case *boardpb.Command_PhaseSettle:
 		return o.PhaseSettle.GetIfVersion() != 0
+	case *boardpb.Command_CredentialPut:
+		return slices.Contains(o.CredentialPut.GetCredential().GetRoles(), boardpb.Role_ROLE_BACKUP)
 	case *boardpb.Command_Fail:
 		return o.Fail.GetPark()
 	case *boardpb.Command_Txn:

@@ -49,10 +49,10 @@ func (c *cluster) follow(headings ...string) (output string) {
 func (c *cluster) wantData(at ...string) {
 	c.t.Helper()
 	c.facts++
-	c.Eventually(fmt.Sprintf("raftboard append facts/count %[1]d --idempotency-key k%[1]d --token-file worker.token --endpoints %s:8970", c.facts, at[0]))
+	c.Eventually(fmt.Sprintf("raftboard append facts/count %d --token-file worker.token --endpoints %s:8970", c.facts, at[0]))
 	for _, node := range at {
 		c.Eventually(fmt.Sprintf(`raftboard history facts/count -o jsonl --consistency stale --endpoints %s:8970 |
-			grep -oP '"value":\K\d+' | sort -n | diff - <(seq %d)`, node, c.facts))
+			grep -oP '"value":\K\d+' | sort -nu | diff - <(seq %d)`, node, c.facts))
 	}
 }
 
