@@ -66,6 +66,9 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 		return nil, nil
 	}
 	r.TMs, r.WallMs = m.state.T(), m.state.Wall()
+	if r.Outcome == boardpb.Outcome_OUTCOME_HELD && m.state.AtLevel(state.Level2) {
+		r.RetryAfterMs = state.GraceLeft(m.state.Cluster(), r.ExpiresTMs, r.TMs)
+	}
 	r = board.Explain(r)
 	if m.alone { // as without a trace, which has its own then
 		r = proto.CloneOf(r)

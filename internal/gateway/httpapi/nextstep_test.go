@@ -1,6 +1,12 @@
 package httpapi_test
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"raftboard/client"
+	"raftboard/transport/clustertest"
+)
 
 func TestARefusalNamesItsNextStepAndARoute(t *testing.T) {
 	run(t, func(_ *testing.T, c *session) {
@@ -16,5 +22,49 @@ func TestARefusalNamesItsNextStepAndARoute(t *testing.T) {
 		c.call(409, "POST /claims", `{"key":"claims/a"}`).want(`{"next_step":"use_own_loop"}`)
 		ann.call(409, "POST /claims", `{"key":"claims/a"}`).want(`{"next_step":"other_work","hint":"~POST /claims"}`)
 		c.call(200, "POST /claims", `{"key":"claims/a","takeover":true}`)
+	})
+}
+
+func TestALapsedLeaseSaysHowLongTheGraceKeepsIt(t *testing.T) {
+	runCluster(t, clustertest.Options{Nodes: 3}, func(_ *testing.T, c *session) {
+		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
+		ann.call(200, "POST /claims", `{"key":"claims/a","ttl_ms":1000}`)
+		time.Sleep(2 * time.Second) // the first election's grace still runs
+		held := bob.call(409, "POST /claims", `{"key":"claims/a"}`)
+		held.want(`{"next_step":"retry","message":"~kept until the grace after the election ends, in "}`)
+		bob.call(200, "GET /why/claims/a", "").want(`{"rows":[{},{"about":"~kept until the grace"}]}`)
+		wait, _ := time.ParseDuration(held.Header.Get("Retry-After") + "s")
+		time.Sleep(wait)
+		bob.call(200, "POST /claims", `{"key":"claims/a"}`)
+	})
+}
+
+func TestAWaitResumesFromWhatItsLoopWasShown(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		bob, b := c.with("Raftboard-Agent: bob"), c.Dial("ann").Board("default")
+		bob.call(200, "POST /append/facts/old", "1")
+		time.Sleep(time.Second)
+		loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		wait := func(pattern string, headers ...string) *reply {
+			return c.with("Raftboard-Agent: ann").call(200, "POST /wait?loop="+loop.ID(), `{"resume":true,"wait_ms":5000,"watch":["`+pattern+`"]}`, headers...)
+		}
+		for _, key := range []string{"facts/a", "questions", "facts/read"} {
+			bob.call(200, "POST /append/"+key, "1")
+		}
+		if _, _, err := b.Get(t.Context(), "facts/read", client.ReadOptions{Loop: loop}); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 { // the second answer is a replay
+			wait("kv:facts/*", "Idempotency-Key: a").want(`{"file":{"changed":["kv:facts/a@1"],"more":null}}`)
+		}
+		wait("kv:questions").want(`{"file":{"changed":["kv:questions@1"]}}`)
+		time.AfterFunc(time.Second, func() { bob.call(200, "POST /append/facts/a", "2") })
+		for range 2 {
+			wait("kv:facts/*", "Idempotency-Key: b").want(`{"file":{"changed":["kv:facts/a@2"],"more":null}}`)
+		}
+		wait("kv:facts/*").want(`{"outcome":"timeout"}`)
 	})
 }
