@@ -115,7 +115,7 @@ func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Resul
 	for n := 0; ; n++ {
 		last := w.claiming.Err() != nil
 		ctx, cancel := w.callContext(closingTime)
-		res, err := send(ctx)
+		res, err := lenient(send(ctx))
 		cancel()
 		if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK { // a hook can answer with a conflict
 			return errors.New(res.Message)

@@ -97,7 +97,7 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 	if err != nil {
 		return nil, nil, err
 	}
-	res, err := refusal(ans.result)
+	res, err := l.c.strict(refusal(ans.result))
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, res, err
 	}

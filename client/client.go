@@ -56,6 +56,10 @@ type Config struct {
 	// must return quickly; they may be nil.
 	OnState func(State)
 	OnEnded func(Ended)
+	// Strict makes every outcome but ok an *Error (ErrConflict, ErrHeld, ErrNotSeen, …), so that a caller
+	// who checks only err cannot lose a write. The call still returns the Result, and the Error carries it.
+	// Set it in new programs. The comments of the methods describe outcomes as they are without it.
+	Strict bool
 }
 
 // DefaultConfig is a client of a node on this machine.
@@ -109,6 +113,7 @@ type Client struct {
 	tasks  sync.WaitGroup // every goroutine of this client
 
 	node       inprocess.Conn // set by InProcess
+	parent     *Client        // set by Board.As
 	routes     *router
 	keeper     *keeper
 	lanes      *lanes
@@ -118,6 +123,7 @@ type Client struct {
 	mu     sync.Mutex
 	closed bool
 	boards map[string]*Board
+	names  map[string]*Client // made by Board.As
 }
 
 // Dial makes a client. It connects when it is first used, so it neither blocks nor
@@ -146,14 +152,18 @@ func Dial(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	c := newClient(cfg)
-	routes, err := newRouter(c)
-	if err != nil {
+	if err := c.open(); err != nil {
 		c.cancel()
 		return nil, err
 	}
-	c.routes = routes
-	c.start(c.keeper.run)
 	return c, nil
+}
+
+func (c *Client) open() (err error) {
+	if c.routes, err = newRouter(c); err == nil {
+		c.start(c.keeper.run)
+	}
+	return err
 }
 
 func newClient(cfg Config) *Client {
@@ -187,6 +197,7 @@ func (c *Client) Close() error {
 	c.closed = true
 	c.mu.Unlock()
 	c.cancel()
+	c.closeNames()
 	err := c.routes.close()
 	c.tasks.Wait()
 	return err

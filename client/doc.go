@@ -13,7 +13,8 @@
 // Three kinds of news are kept apart. An outcome (ok, conflict, held, done, timeout) is a
 // value: the normal life of several writers. A refusal is an *Error with the server's
 // Result, told apart by errors.Is (ErrForbidden, ErrStaleLease, …). Silence is
-// ErrUnavailable.
+// ErrUnavailable. Set Config.Strict to get every outcome but ok as an error too: without it, a
+// caller who checks only err does not notice that a write met a conflict.
 //
 // A Loop is this process's presence on one board. One goroutine of the client, the
 // keeper, renews all loops and through them all leases, for as long as the work under

@@ -20,7 +20,7 @@ import (
 
 // Error is a refusal, or the news that a call got no answer. Result is what the server
 // said (or what this client says in its place): the code, and with it what the caller
-// needs to act. Outcomes (conflict, held, done, …) are never an Error: they are values.
+// needs to act. Outcomes (conflict, held, done, …) are an Error under Config.Strict, and otherwise values.
 type Error struct {
 	Result *boardpb.Result
 	cause  error // a context's end or a connection's failure, when there is one
@@ -29,7 +29,11 @@ type Error struct {
 // Error gives message and hint; nothing should ever compare this text.
 func (e *Error) Error() string {
 	var b strings.Builder
-	b.WriteString(codeError(e.Result.Code).Error())
+	if e.isOutcome() {
+		b.WriteString(outcomeError(e.Result.Outcome).Error())
+	} else {
+		b.WriteString(codeError(e.Result.Code).Error())
+	}
 	if e.Result.Message != "" {
 		b.WriteString(": ")
 		b.WriteString(e.Result.Message)
@@ -50,6 +54,8 @@ func (e *Error) Is(target error) bool {
 	switch t := target.(type) {
 	case codeError:
 		return e.Result.Code == boardpb.Code(t)
+	case outcomeError:
+		return e.isOutcome() && e.Result.Outcome == boardpb.Outcome(t)
 	case proposedError:
 		return e.Result.Code == boardpb.Code_CODE_UNAVAILABLE && e.Result.Proposed == boardpb.Proposed(t)
 	}

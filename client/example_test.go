@@ -2,12 +2,9 @@ package client_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log"
-	"os"
-	"os/signal"
 	"time"
 
 	"raftboard/client"
@@ -15,69 +12,46 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// A worker: takes items until it is interrupted, finishes the one at hand, and leaves.
-func Example_worker() {
-	c, err := client.Dial(client.Config{Endpoints: []string{"n1:8970", "n2:8970", "n3:8970"}, As: "worker-1"})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer c.Close()
-	stop, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer cancel()
-
-	work := client.WorkOptions{Pattern: "claims/*", Duration: 30 * time.Second}
-	err = c.Board("default").Work(stop, work, func(ctx context.Context, item *client.Lease) (client.Done, error) {
-		var path string // ctx ends when the lease is lost: then stop, another has the item
-		if err := json.Unmarshal(item.Value(), &path); err != nil {
-			return client.Done{}, err // the item fails: it is put off 1 s, then twice as long each time
-		}
-		info, err := os.Stat(path)
-		if err != nil {
-			return client.Done{}, err
-		}
-		return client.Done{Result: fmt.Appendf(nil, `{"bytes":%d}`, info.Size())}, nil
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
-}
-
 // A claim by hand: derive the context of the work, and cancel it when the work returns.
 func ExampleLoop_Claim() {
 	ctx, done := context.WithCancel(context.Background())
 	defer done() // whatever happens below, the lease is not renewed any longer
 
-	c, _ := client.Dial(client.DefaultConfig())
+	c, _ := client.Dial(client.Config{Strict: true})
 	defer c.Close()
 	loop, err := c.Board("default").OpenLoop(ctx, client.LoopOptions{})
 	if err != nil {
 		log.Fatal(err)
 	}
-	lease, res, err := loop.Claim(ctx, "claims/report", client.ClaimOptions{Duration: time.Minute})
-	if err != nil || lease == nil {
-		log.Fatal("not ours: ", res.GetOutcome(), err)
+	lease, _, err := loop.Claim(ctx, "claims/report", client.ClaimOptions{Duration: time.Minute})
+	if err != nil {
+		log.Fatal(err) // ErrHeld, ErrDone, ErrNotReady, or a refusal
 	}
 	if _, err := lease.Complete(ctx, []byte(`"written"`), ""); errors.Is(err, client.ErrStaleLease) {
 		log.Print("too slow: another worker has it")
+	} else if err != nil {
+		log.Fatal(err)
 	}
 }
 
-// A conflict is a value: Mutate reads again and tries four times before it gives up.
+// After a conflict, Mutate reads again and tries four times before it gives up.
 func ExampleBoard_Mutate() {
-	c, _ := client.Dial(client.DefaultConfig())
+	c, _ := client.Dial(client.Config{Strict: true})
 	defer c.Close()
 	res, err := c.Board("default").Mutate(context.Background(), "draft", func(cur *boardpb.Entry) ([]byte, error) {
-		return append([]byte(`"v2 of `), append(cur.GetValue(), '"')...), nil
+		return fmt.Appendf(nil, `{"edits":%d}`, cur.GetVersion()+1), nil
 	})
-	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_CONFLICT {
+	if errors.Is(err, client.ErrConflict) {
 		log.Printf("%s is being fought over: version %d by %s", res.Key, res.Version, res.Author)
+	} else if err != nil {
+		log.Fatal(err)
 	}
 }
 
 // A watch heals itself: only what it needs being compacted away ends it.
 func ExampleBoard_Watch() {
 	ctx := context.Background()
-	c, _ := client.Dial(client.DefaultConfig())
+	c, _ := client.Dial(client.Config{Strict: true})
 	defer c.Close()
 	w, err := c.Board("default").Watch(ctx, client.WatchOptions{Patterns: []string{"results/**"}, Snapshot: true, IncludeValues: true})
 	if err != nil {
@@ -97,7 +71,7 @@ func ExampleBoard_Watch() {
 // A host lets a model use the board: what it calls is run, and what comes back is told to it.
 func ExampleBoard_UseTool() {
 	ctx := context.Background()
-	c, _ := client.Dial(client.DefaultConfig())
+	c, _ := client.Dial(client.Config{Strict: true})
 	defer c.Close()
 	for _, tool := range client.Tools() {
 		log.Print("offer the model ", tool.Name, " with ", string(tool.InputSchema))
@@ -113,11 +87,14 @@ func ExampleBoard_UseTool() {
 // Shared files: what another wrote is never overwritten unseen.
 func ExampleLoop_CreateFile() {
 	ctx := context.Background()
-	c, _ := client.Dial(client.DefaultConfig())
+	c, _ := client.Dial(client.Config{Strict: true})
 	defer c.Close()
-	loop, _ := c.Board("default").OpenLoop(ctx, client.LoopOptions{})
+	loop, err := c.Board("default").OpenLoop(ctx, client.LoopOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
 	res, err := loop.CreateFile(ctx, "/shared_memory/plan.md", "1. measure\n", client.FileOptions{})
-	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_NOT_SEEN {
+	if errors.Is(err, client.ErrNotSeen) {
 		res, err = loop.ViewFile(ctx, "/shared_memory/plan.md") // and now it may be replaced, if it still fits
 	}
 	if err != nil {
@@ -129,16 +106,24 @@ func ExampleLoop_CreateFile() {
 // A conversation: say something, and show an agent what is new to it.
 func ExampleLoop_CommitDelta() {
 	ctx := context.Background()
-	c, _ := client.Dial(client.DefaultConfig())
+	c, _ := client.Dial(client.Config{Strict: true})
 	defer c.Close()
-	loop, _ := c.Board("default").OpenLoop(ctx, client.LoopOptions{})
-	_, _ = loop.Say(ctx, &boardpb.Post{Content: "!propose #cache ^12 put one before it", Under: &boardpb.Post_NoParent{NoParent: true}})
+	loop, err := c.Board("default").OpenLoop(ctx, client.LoopOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	_, err = loop.Say(ctx, &boardpb.Post{Content: "!propose #cache put one before it", Under: &boardpb.Post_NoParent{NoParent: true}})
+	if err != nil {
+		log.Fatal(err)
+	}
 	news, _, err := c.Board("default").Delta(ctx, &wirepb.DeltaQuery{Text: true}, client.ReadOptions{})
 	if err != nil {
 		log.Fatal(err) // ErrNotInitialized: Project the conversation first, and commit the token of that
 	}
 	fmt.Println(news.Text) // for a user's or a tool's message, between fence tags
 	if news.Token != "" {
-		_, _ = loop.CommitDelta(ctx, news.Token) // the agent has it: it is not shown again
+		if _, err := loop.CommitDelta(ctx, news.Token); err != nil { // the agent has it: it is not shown again
+			log.Fatal(err)
+		}
 	}
 }

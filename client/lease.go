@@ -194,7 +194,7 @@ func (l *Lease) write(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resul
 	if err != nil {
 		return nil, err
 	}
-	return l.written(ans)
+	return l.loop.c.strict(l.written(ans))
 }
 
 // written applies the answer to a command under this lease.

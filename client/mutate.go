@@ -14,7 +14,7 @@ const mutateAttempts = 4
 // Mutate reads a key, lets fn make the new value of it, and sets it at the version read;
 // cur is nil when the key does not exist. On a conflict it reads again, at most three
 // times. The fourth conflict is recorded for the orchestrator (event
-// persistent_conflict) and returned as a value: an outcome, not an error. An error of fn
+// persistent_conflict) and returned like that of a Set. An error of fn
 // ends it with nothing written.
 func (b *Board) Mutate(ctx context.Context, key string, fn func(cur *boardpb.Entry) ([]byte, error)) (*boardpb.Result, error) {
 	return b.mutate(ctx, b.writes, nil, key, fn)
@@ -36,9 +36,9 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 		if err != nil {
 			return nil, err
 		}
-		last, err = w.Set(ctx, key, value, SetOptions{IfVersion: version})
+		last, err = lenient(w.Set(ctx, key, value, SetOptions{IfVersion: version}))
 		if err != nil || last.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
-			return last, err
+			return b.c.strict(last, err)
 		}
 		for planted.Bug("M15") && n == mutateAttempts-1 && err == nil && last.Outcome == boardpb.Outcome_OUTCOME_CONFLICT {
 			last, err = w.Set(ctx, key, value, SetOptions{IfVersion: last.Version}) // the bug: over whatever came between
@@ -47,7 +47,7 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 	if _, err := w.ReportConflict(ctx, key, last.Version, mutateAttempts); err != nil {
 		return last, err
 	}
-	return last, nil
+	return b.c.strict(last, nil)
 }
 
 // current reads a key for a change of it. A deleted key is named by its last version, so

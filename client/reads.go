@@ -188,7 +188,7 @@ func (c *Client) admin(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resu
 	if err != nil {
 		return nil, err
 	}
-	return refusal(ans.result)
+	return c.strict(refusal(ans.result))
 }
 
 // CreateBoard makes a board; nil settings are the default table and limits. ErrExists,

@@ -373,6 +373,7 @@ func bbAppend(ctx context.Context, box toolbox, in appendInput) (*Observation, e
 
 // written tells what became of a write, and the reference to hand over instead of the content.
 func (t toolbox) written(ctx context.Context, r *boardpb.Result, summary string, err error) (*Observation, error) {
+	r, err = lenient(r, err)
 	switch ref := fmt.Sprintf("%s@%d", r.GetKey(), r.GetVersion()); {
 	case err != nil:
 		return nil, err

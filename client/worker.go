@@ -225,7 +225,8 @@ func (w *worker) one(loop *Loop) error {
 func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
 		op := &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration)}
-		lease, _, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+		lease, res, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+		_, err = lenient(res, err)
 		return lease, err
 	}
 	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.

@@ -8,7 +8,7 @@ import (
 
 // writes are the operations that a Board and a Loop share; they differ only in the
 // identity under which a command is sent. All of them block until there is a Result or
-// ctx ends. An outcome other than ok (a conflict, say) is a Result and no error.
+// ctx ends. An outcome other than ok (a conflict, say) is an error only under Config.Strict.
 type writes struct {
 	c    *Client
 	send func(context.Context, *boardpb.Command) (*boardpb.Result, error)

@@ -54,7 +54,9 @@ func (h *Host) startNodes(ctx context.Context, binary string) (err error) {
 		return err
 	}
 	h.endpoints = h.cluster.Endpoints(0)
-	h.client = h.cluster.Client
+	if h.client, err = dial(h.endpoints, itself); err != nil {
+		return err
+	}
 	short := grace
 	_, err = h.client.Cluster().Settings(ctx, &short)
 	return err
@@ -143,7 +145,8 @@ func (h *Host) close() {
 	}
 	if h.cluster != nil {
 		h.cluster.Close()
-	} else if h.client != nil {
+	}
+	if h.client != nil {
 		h.client.Close()
 	}
 }

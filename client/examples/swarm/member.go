@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	boardpb "raftboard/fsm/pb"
 )
 
 // table is the shared file with the count of every part, and at last their sum.
@@ -46,7 +45,7 @@ func shareInLoop(ctx context.Context, board *client.Board, count work) error {
 	}
 	for {
 		lease, _, err := loop.ClaimNext(ctx, "claims/*", client.ClaimOptions{Duration: silence})
-		if err != nil {
+		if err != nil && !errors.Is(err, client.ErrTimeout) { // ErrTimeout: no part is free
 			return err
 		}
 		if lease != nil {
@@ -65,7 +64,7 @@ func shareInLoop(ctx context.Context, board *client.Board, count work) error {
 		}
 		// Others have the parts that are left. Wait until one of them writes, or until nobody is at work,
 		// because whoever had the last part is gone: then it is free.
-		if _, err := loop.WaitForNews(ctx, client.MaxWait, table); err != nil {
+		if _, err := loop.WaitForNews(ctx, client.MaxWait, table); err != nil && !errors.Is(err, client.ErrTimeout) {
 			return err
 		}
 	}
@@ -92,7 +91,7 @@ func one(loop *client.Loop, lease *client.Lease, count work) error {
 }
 
 // write changes the table as a person would: look, change, write. If another wrote in between, the
-// outcome is not_seen and nothing was written: look again.
+// error is ErrNotSeen and nothing was written: look again.
 func write(ctx context.Context, loop *client.Loop, lease *client.Lease, lines, parts int) error {
 	for {
 		seen, err := loop.ViewFile(ctx, table)
@@ -100,8 +99,8 @@ func write(ctx context.Context, loop *client.Loop, lease *client.Lease, lines, p
 			return err
 		}
 		text := enter(string(seen.Value), lease.Key(), lines, parts)
-		res, err := loop.CreateFile(ctx, table, text, client.FileOptions{Fence: lease.For()})
-		if err != nil || res.Outcome == boardpb.Outcome_OUTCOME_OK {
+		_, err = loop.CreateFile(ctx, table, text, client.FileOptions{Fence: lease.For()})
+		if !errors.Is(err, client.ErrNotSeen) {
 			return err
 		}
 	}

@@ -1,0 +1,70 @@
+// Command worker measures the file that each item of claims/* names, until it is told to stop.
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"raftboard/client"
+)
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run() error {
+	c, err := client.Dial(client.Config{
+		Endpoints: strings.Split(cmp.Or(os.Getenv("RAFTBOARD_ENDPOINTS"), "127.0.0.1:8970"), ","),
+		As:        "worker-1",
+		Strict:    true, // a write that was not stored is an error
+		OnState:   func(s client.State) { report(s.Endpoint, s.Kind, s.Err) },
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+
+	// After either signal, Work finishes its item and closes its loop.
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	return c.Board(os.Getenv("RAFTBOARD_BOARD")).Work(ctx, client.WorkOptions{
+		Pattern:  "claims/*",
+		Duration: 30 * time.Second,
+		OnError:  func(err error) { log.Print(err) },
+		OnItem:   func(a client.Attempt) { report(a.Key, a.Outcome, a.Err) },
+	}, measure)
+}
+
+// measure works on one item. ctx ends when the lease is lost. After an error the item is retried later.
+func measure(ctx context.Context, item *client.Lease) (client.Done, error) {
+	input, err := item.Input(ctx)
+	if err != nil {
+		return client.Done{}, err
+	}
+	var job struct{ File string }
+	if err := json.Unmarshal(input, &job); err != nil {
+		return client.Done{}, err
+	}
+	info, err := os.Stat(job.File)
+	if err != nil {
+		return client.Done{}, err
+	}
+	return client.Done{Result: fmt.Appendf(nil, `{"bytes":%d}`, info.Size())}, nil
+}
+
+func report(subject string, event any, err error) {
+	if err != nil {
+		event = fmt.Sprintf("%v: %q", event, err)
+	}
+	log.Println(subject, event)
+}

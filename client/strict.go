@@ -1,0 +1,47 @@
+package client
+
+import (
+	"errors"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// The sentinels for errors.Is under Config.Strict, one for each outcome that ends a call.
+var (
+	ErrConflict  error = outcomeError(boardpb.Outcome_OUTCOME_CONFLICT)  // the version differs, or a guard failed
+	ErrHeld      error = outcomeError(boardpb.Outcome_OUTCOME_HELD)      // another loop has the lease or the lock
+	ErrDone      error = outcomeError(boardpb.Outcome_OUTCOME_DONE)      // the item is already finished
+	ErrNotReady  error = outcomeError(boardpb.Outcome_OUTCOME_NOT_READY) // it is delayed, blocked or parked
+	ErrNotSeen   error = outcomeError(boardpb.Outcome_OUTCOME_NOT_SEEN)  // the loop has not viewed this version of the file
+	ErrEscalated error = outcomeError(boardpb.Outcome_OUTCOME_ESCALATED) // a supervisor will decide
+	ErrTimeout   error = outcomeError(boardpb.Outcome_OUTCOME_TIMEOUT)   // there was nothing to claim, or no news in time
+	ErrCancelled error = outcomeError(boardpb.Outcome_OUTCOME_CANCELLED) // the wait was cancelled on the board
+)
+
+type outcomeError boardpb.Outcome
+
+func (o outcomeError) Error() string {
+	return strings.ToLower(strings.TrimPrefix(boardpb.Outcome(o).String(), "OUTCOME_"))
+}
+
+// isOutcome reports whether the error stands for an outcome and not for a refusal.
+func (e *Error) isOutcome() bool {
+	return e.Result.Code == boardpb.Code_CODE_UNSPECIFIED && e.Result.Outcome != boardpb.Outcome_OUTCOME_UNSPECIFIED
+}
+
+// strict applies Config.Strict to an answer on its way to the caller.
+func (c *Client) strict(res *boardpb.Result, err error) (*boardpb.Result, error) {
+	if c.cfg.Strict {
+		_, err = requireOK(res, err)
+	}
+	return res, err
+}
+
+// lenient undoes strict, for code of this package that acts on outcomes itself.
+func lenient(res *boardpb.Result, err error) (*boardpb.Result, error) {
+	if e, ok := errors.AsType[*Error](err); ok && e.isOutcome() {
+		return e.Result, nil
+	}
+	return res, err
+}
