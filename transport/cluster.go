@@ -163,7 +163,7 @@ func (f clusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wire
 	err = f.onLeader(ctx, actor,
 		func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) },
 		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			answer, err = c.Add(ctx, request)
+			_, err = c.Add(ctx, request)
 			return err
 		})
 	return answer, err
@@ -178,7 +178,7 @@ func (f clusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) 
 	err = f.onLeader(ctx, actor,
 		func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, request.Id) },
 		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			answer, err = c.Remove(ctx, request)
+			_, err = c.Remove(ctx, request)
 			return err
 		})
 	return answer, err
@@ -193,7 +193,7 @@ func (f clusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest
 	err = f.onLeader(ctx, actor,
 		func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) },
 		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			answer, err = c.Promote(ctx, request)
+			_, err = c.Promote(ctx, request)
 			return err
 		})
 	return answer, err
@@ -208,7 +208,7 @@ func (f clusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) 
 	err = f.onLeader(ctx, actor,
 		func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) },
 		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			answer, err = c.Demote(ctx, request)
+			_, err = c.Demote(ctx, request)
 			return err
 		})
 	return answer, err

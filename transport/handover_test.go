@@ -128,3 +128,17 @@ func TestAnOperatorGetsPastANodeThatIsCutOffFromTheMajority(t *testing.T) {
 		}
 	})
 }
+
+func TestTheFollowerThatTakesOverConfirmsTheLeadersRemoval(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		asked := c.Follower()
+		op, ctx := operator(t, c, asked)
+		for _, i := range []int{c.Follower(asked), c.Leader()} {
+			answer, err := op.Remove(ctx, &wirepb.RemoveRequest{Id: c.Members[i].Name})
+			if err != nil || !strings.Contains(answer.Message, "is removed") {
+				t.Fatalf("got %v, %v", answer, err)
+			}
+		}
+	})
+}
