@@ -183,6 +183,8 @@ func (e *encoder) strippable(r *boardpb.SnapshotRecord) Sum {
 		return e.wait(r.Board, v.Wait)
 	case *boardpb.SnapshotRecord_Member:
 		return e.member(r.Board, v.Member)
+	case *boardpb.SnapshotRecord_FileSeen:
+		return e.fileSeen(r.Board, v.FileSeen)
 	case *boardpb.SnapshotRecord_Posted:
 		return e.posted(r.Board, v.Posted)
 	case *boardpb.SnapshotRecord_Usage:
