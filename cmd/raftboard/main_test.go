@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
-	testscript.Main(m, map[string]func(){"raftboard": func() { os.Exit(recordedMain()) }})
+	testscript.Main(everyFlagIsRun{m}, map[string]func(){"raftboard": func() { os.Exit(recordedMain()) }})
 }
 
 func TestTranscripts(t *testing.T) {
