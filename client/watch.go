@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -36,6 +37,9 @@ type WatchOptions struct {
 	To            string
 	Execution     string      // only what was written in it
 	OnState       func(State) // connected and reconnecting, of this watch
+	// NoFollow ends the watch once it has delivered what had happened when it was opened. The last message
+	// is a bookmark to continue after, and then Next returns io.EOF.
+	NoFollow bool
 }
 
 // MessageKind is what a Message is.
@@ -87,6 +91,7 @@ type Watch struct {
 
 	// of whoever reads the stream: the goroutine of the watch, or while it is among others, theirs
 	next     uint64 // the lowest revision still wanted; 0: not known yet
+	until    uint64 // with NoFollow and FromRev: the revision that must be reached
 	whole    bool   // the snapshot, if any, was delivered
 	spooling bool   // the consumer was too slow for the node, so the snapshot is taken whole first
 	spool    []*boardpb.Entry
@@ -105,6 +110,12 @@ func (b *Board) Watch(ctx context.Context, opts WatchOptions) (*Watch, error) {
 		whole: !opts.Snapshot}
 	if err := checkEncoding(w.request()); err != nil {
 		return nil, err
+	}
+	if opts.NoFollow && opts.FromRev > 0 {
+		var err error
+		if w.until, err = b.feedHead(ctx, opts); err != nil {
+			return nil, err
+		}
 	}
 	w.ctx, w.cancel = context.WithCancel(b.c.outgoing(ctx))
 	stop := context.AfterFunc(b.c.ctx, w.cancel)
@@ -126,6 +137,19 @@ func (b *Board) Watch(ctx context.Context, opts WatchOptions) (*Watch, error) {
 		return nil, w.err
 	}
 	return w, nil
+}
+
+// feedHead finds the newest revision. A watch from now knows it even at a node that lags, and needs
+// no other permission than the watch that asks.
+func (b *Board) feedHead(ctx context.Context, opts WatchOptions) (uint64, error) {
+	opts.FromRev, opts.Snapshot = 0, false
+	now, err := b.Watch(ctx, opts)
+	if err != nil {
+		return 0, err
+	}
+	defer now.Close()
+	bookmark, err := now.Next(ctx)
+	return bookmark.Rev, err
 }
 
 // Unmatched lists the patterns that no namespace of the board can ever match.
@@ -248,7 +272,7 @@ func (w *Watch) state(kind StateKind, endpoint string, err error) {
 func final(err error) bool {
 	var e *Error
 	if !errors.As(err, &e) {
-		return errors.Is(err, ErrClosed)
+		return errors.Is(err, ErrClosed) || err == io.EOF
 	}
 	switch e.Result.Code {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_SLOW_READER,
@@ -288,6 +312,15 @@ func (w *Watch) stream(ep *endpoint, failures *int) error {
 				w.b.c.routes.failed(ep, failedSoon, err, nil)
 			}
 			return err
+		}
+		if w.opts.NoFollow {
+			if w.whole && w.next > w.until {
+				return cmp.Or(w.put(told{one: &Message{Kind: MessageBookmark, Rev: w.next - 1}}, true), io.EOF)
+			}
+			if resp.GetBookmark() != nil { // this node lags, and its next bookmark is far off
+				return cmp.Or(w.b.c.rest(w.ctx, 100*time.Millisecond), errBehind)
+			}
+			continue
 		}
 		if resp.Live && w.alone != ep && len(w.out) <= watchBuffer/2 { // or it would be behind again at once
 			return errLive

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,10 +22,10 @@ import (
 )
 
 type claimsFlags struct {
-	mine, reclaimable, free, parked, done, watch bool
-	holder                                       string
-	expiring                                     time.Duration
-	limit                                        uint32
+	mine, reclaimable, free, parked, done, all, watch bool
+	holder                                            string
+	expiring                                          time.Duration
+	limit                                             uint32
 }
 
 func (a *app) claimsCommand() *cobra.Command {
@@ -36,6 +38,9 @@ func (a *app) claimsCommand() *cobra.Command {
 			defer a.close()
 			if c.Flags().Changed("expiring") && f.expiring <= 0 {
 				return exitcode.Usagef("--expiring 30s", "--expiring %v must be above zero", f.expiring)
+			}
+			if f.all && (f.free || f.parked || f.done || f.reclaimable) {
+				return exitcode.Usagef("leave out one of them", "--all excludes --free, --parked, --done and --reclaimable")
 			}
 			b, err := a.board(ctx)
 			if err != nil {
@@ -58,6 +63,7 @@ func (a *app) claimsCommand() *cobra.Command {
 	c.Flags().BoolVar(&f.free, "free", false, "only unfinished items that nobody holds: free now, delayed or blocked")
 	c.Flags().BoolVar(&f.parked, "parked", false, "only parked items")
 	c.Flags().BoolVar(&f.done, "done", false, "only finished items")
+	c.Flags().BoolVar(&f.all, "all", false, "items in every state, with a line of counts")
 	c.Flags().Uint32Var(&f.limit, "limit", 1000, "at most this many")
 	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "again every second until interrupted")
 	c.ValidArgsFunction = a.completeClaims
@@ -76,6 +82,9 @@ func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 	expired := base()
 	expired.Reclaimable, expired.ExpiringWithinMs = true, 0
 	switch {
+	case f.all:
+		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
+			boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE)}
 	case f.reclaimable:
 		return []*wirepb.LeasesQuery{expired}
 	case f.free:
@@ -94,7 +103,7 @@ func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f claimsFlags) error {
 	empty := "nothing is claimed"
 	switch {
-	case f.free, f.parked, f.done, f.reclaimable:
+	case f.free, f.parked, f.done, f.reclaimable, f.all:
 		empty = "no such items"
 	case pattern != "":
 		empty += "; --free and --done show the other items"
@@ -103,6 +112,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
 	var rows []*wirepb.LeaseRow
 	rev, more := uint64(0), false
+	counting, counts := f.all && !a.out.Machine(), map[string]int{} // the counts go on past --limit
 	me := ""
 	if f.mine {
 		var err error
@@ -111,17 +121,20 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		}
 	}
 	for _, q := range f.queries(asPattern(pattern), me) {
-		for q.After = ""; !more; {
+		for q.After = ""; !more || counting; {
 			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
+			if counting {
+				q.Limit = listPage
+			}
 			answer, read, err := b.Leases(ctx, q, a.reading())
 			if err != nil {
 				return refused(err)
 			}
 			rev = max(rev, read.Rev)
 			for _, row := range answer.GetLeases() {
+				counts[row.GetLease().Status().Word()]++
 				if more = len(rows) == int(f.limit); more {
-					a.warn("more leases: a larger --limit shows them")
-					break
+					continue
 				}
 				rows = append(rows, row)
 				view.Names = append(view.Names, row.GetLease().GetKey())
@@ -133,14 +146,32 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		}
 	}
 	defer a.sayRev(rev)
+	if more {
+		a.warn("more leases: a larger --limit shows them")
+	}
 	view.SetList(jsonform.Claims(rev, rows, more), "claims")
 	if f.watch && !a.out.Machine() && a.stdoutTerminal {
 		fmt.Fprint(a.stdout, "\x1b[H\x1b[2J") // a screen of its own each second
 	}
-	if !a.out.Machine() && !f.free && !f.parked && !f.done && !f.reclaimable {
+	if !a.out.Machine() && !f.free && !f.parked && !f.done && !f.reclaimable && !f.all {
 		defer a.mentionUnclaimed(ctx, b, pattern)
 	}
-	return a.out.Print(view)
+	if err := a.out.Print(view); err != nil || !counting || len(counts) == 0 {
+		return err
+	}
+	return a.out.Print(render.View{Text: countsLine(counts)})
+}
+
+// countsLine sums up items by their status.
+func countsLine(counts map[string]int) string {
+	total, parts := 0, []string{}
+	for _, status := range slices.Sorted(maps.Keys(counts)) {
+		total, parts = total+counts[status], append(parts, fmt.Sprintf("%d %s", counts[status], status))
+	}
+	if total == 1 {
+		return "1 item: " + parts[0]
+	}
+	return fmt.Sprintf("%d items: %s", total, strings.Join(parts, ", "))
 }
 
 // mentionUnclaimed keeps a table without claims from reading as a board without work. It is only a

@@ -23,7 +23,7 @@ type dumpFlags struct {
 
 func (a *app) dumpCommand() *cobra.Command {
 	var f dumpFlags
-	c := leaf(verb{use: "dump [PATTERN]", short: "Everything on the board: entries with values, and leases",
+	c := leaf(verb{use: "dump [PATTERN]", short: "All keys of the board: entries with values, and leases",
 		examples: [2]string{`raftboard dump -o jsonl > board.jsonl`, `raftboard dump 'results/**' --markdown`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -73,6 +73,7 @@ func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
 		}
 		if after = answer.GetNext(); after == "" {
 			defer a.sayRev(d.rev)
+			defer a.mentionLeftOut(ctx, b, f.namespace)
 			return d.end()
 		}
 	}

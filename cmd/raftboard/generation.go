@@ -57,8 +57,26 @@ func (a *app) fillGenerations(ctx context.Context, cmd *boardpb.Command) error {
 	}
 	if claim := forClaimOf(cmd); claim != nil {
 		fill(claim.Key, &claim.Generation, endedToo)
+	} else if claim := unsetForClaim(cmd, getenv("RAFTBOARD_KEY")); claim != nil {
+		// A child of run or work writes for its item, unless it has turned to another board or loop.
+		item := &boardpb.LeaseRef{Key: getenv("RAFTBOARD_KEY")}
+		if fill(item.Key, &item.Generation, heldOnly); item.Generation != 0 {
+			*claim = item
+		}
 	}
 	return err
+}
+
+// unsetForClaim is the field that would make a write partial work on an item, or nil if it cannot be that.
+func unsetForClaim(cmd *boardpb.Command, item string) **boardpb.LeaseRef {
+	switch set, add := cmd.GetSet(), cmd.GetAppend(); {
+	case item == "":
+	case set != nil && set.Key != item:
+		return &set.ForClaim
+	case add != nil && add.Key != item:
+		return &add.ForClaim
+	}
+	return nil
 }
 
 // forClaimOf is the claim that a write is partial work on, or nil.

@@ -102,6 +102,9 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		if shown == 0 {
 			shown = read.Rev // later keys may show more: a version twice is better than one that is missing
 		}
+		if n := answer.GetCount(); n > 1 && !a.out.Machine() {
+			a.suggest("1 of %d items: raftboard history %s", n, e.GetKey())
+		}
 		if f.raw {
 			if err := a.raw(e.GetValue(), f.watch || hasPattern); err != nil {
 				return err

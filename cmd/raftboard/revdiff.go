@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,7 @@ func (a *app) diffCommand() *cobra.Command {
 	q := &wirepb.DiffQuery{}
 	c := leaf(verb{use: "diff [PATTERN]", short: "Keys that came, went or changed between two revs",
 		long: "Without --to-rev it compares with what is there now. What is no longer kept is refused as compacted, with the\n" +
-			"oldest rev that works.",
+			"oldest rev that works. The table shows the start of each value, and -o json all of it.",
 		examples: [2]string{`raftboard diff --from-rev 40`, `raftboard diff 'results/**' --from-rev 40 --to-rev 90 -o json`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -58,7 +59,7 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 				from = num(v)
 			}
 			view.Table.Row(jsonform.ChangeWord(it), it.GetKey(), from, num(after.GetVersion()), num(after.GetRev()),
-				render.Time(after.GetWallMs()), after.GetAuthor(), string(after.GetValue()))
+				render.Time(after.GetWallMs()), after.GetAuthor(), shortValue(after.GetValue()))
 		}
 		q.ToRev, q.After = answer.GetToRev(), answer.GetNext()
 		q.Limit = uint32(most - len(items))
@@ -70,5 +71,15 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 	if q.After != "" {
 		a.warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
 	}
+	defer a.mentionLeftOut(ctx, b, q.Pattern)
 	return a.out.Print(view)
+}
+
+// shortValue keeps a value to one short line, in a pipe too.
+func shortValue(value []byte) string {
+	start := fmt.Sprintf("%.80s", value)
+	if len(start) < len(value) {
+		return fmt.Sprintf("%s… (%d bytes)", start, len(value))
+	}
+	return start
 }

@@ -43,7 +43,7 @@ func (a *app) runCommand() *cobra.Command {
 			"claim: exit 124. With --wait it waits for its turn. What --next claimed and failed is claimed again after 1 s, then 2 s and\n" +
 			"so on, up to 5 min. If run is interrupted or killed, or its terminal is closed, the child is stopped and the item\n" +
 			"is given back. RAFTBOARD_ATTEMPT counts the attempts. RAFTBOARD_NEEDS_FILE names a file with a line for each item that\n" +
-			"this one needed: its key, a tab, and the reference of its result.",
+			"this one needed: its key, a tab, and the reference of its result. What the child sets or appends is partial work on the item.",
 		examples: [2]string{`raftboard run --claim claims/build --ttl 1m -- make all`,
 			`raftboard run --next 'claims/*' --wait 10m --result out.json -- ./worker.sh`},
 		args: cobra.MinimumNArgs(1),
@@ -101,6 +101,10 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 		return fmt.Errorf("the lease of %s was over before the command could start", r.GetKey())
 	}
 	a.warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.loop.ID())
+	if before := previousText(r); before != "" {
+		a.warn("%s", strings.TrimSpace(before))
+	}
+	a.mentionUnposted(r)
 	return a.child(ctx, f, lease, guard, argv)
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strconv"
 	"strings"
@@ -23,18 +24,20 @@ import (
 var errEnough = errors.New("enough")
 
 type watchFlags struct {
-	from   string
-	kinds  []string
-	count  uint64
-	exec   string
-	to     string
-	values bool
+	from     string
+	kinds    []string
+	count    uint64
+	exec     string
+	to       string
+	values   bool
+	noFollow bool
 }
 
 func (a *app) watchCommand() *cobra.Command {
 	var f watchFlags
 	c := leaf(verb{use: "watch [PATTERN…]", short: "Tail the feed: every change, in order, without gaps, across failovers",
-		long: "--exec runs CMD by sh -c once for each event, with the event as JSON on its standard input.",
+		long: "--exec runs CMD by sh -c once for each event, with the event as JSON on its standard input.\n" +
+			"The table leaves out read receipts; --kinds read shows who read whose writes.",
 		examples: [2]string{`raftboard watch 'claims/*' --from 18390`,
 			`raftboard watch --kinds complete,fail --exec 'jq -r .key'`},
 		args: cobra.ArbitraryArgs,
@@ -48,12 +51,27 @@ func (a *app) watchCommand() *cobra.Command {
 			if len(args) == 0 {
 				patterns = []string{"**"}
 			}
-			shown := uint64(0)
+			shown, lastRev := uint64(0), uint64(0)
 			err = a.watchLoop(ctx, b, f, patterns, func(e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
+				if jsonform.IsReceipt(e) && len(f.kinds) == 0 && f.exec == "" && !a.out.Machine() {
+					return nil
+				}
+				if f.count > 0 && shown == f.count { // a poll looks one event ahead, to say where to continue
+					switch {
+					case e == nil:
+						a.warn("the snapshot has more entries: a larger --count shows them")
+					case e.Rev == lastRev:
+						a.warn("--count ended inside one rev; with a larger one, continue with --from %d", e.Rev)
+					default:
+						a.warn("continue with --from %d", e.Rev)
+					}
+					return errEnough
+				}
+				lastRev = e.GetRev()
 				if err := a.watched(ctx, f, e, entry, gone); err != nil {
 					return err
 				}
-				if shown++; shown == f.count {
+				if shown++; shown == f.count && !f.noFollow {
 					return errEnough
 				}
 				return nil
@@ -66,6 +84,7 @@ func (a *app) watchCommand() *cobra.Command {
 	c.Flags().StringVar(&f.from, "from", "now", "REV, now, or snapshot (what is there, then what changes)")
 	c.Flags().StringSliceVar(&f.kinds, "kinds", nil, "only these kinds: set,claim,complete,…")
 	c.Flags().Uint64Var(&f.count, "count", 0, "end after this many")
+	c.Flags().BoolVar(&f.noFollow, "no-follow", false, "print what has happened since --from and exit; stderr names the next --from")
 	c.Flags().StringVar(&f.exec, "exec", "", "run this for each event")
 	c.Flags().StringVar(&f.to, "to", "", "only events addressed to this role or principal")
 	a.executionFlag(c)
@@ -76,7 +95,7 @@ func (a *app) watchCommand() *cobra.Command {
 
 // options turns the flags into those of the client.
 func (f *watchFlags) options(patterns []string) (client.WatchOptions, error) {
-	o := client.WatchOptions{Patterns: patterns, IncludeValues: f.values, To: f.to}
+	o := client.WatchOptions{Patterns: patterns, IncludeValues: f.values, NoFollow: f.noFollow, To: f.to}
 	switch f.from {
 	case "now":
 	case "snapshot":
@@ -119,14 +138,20 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 	for _, pattern := range w.Unmatched() {
 		a.warn("warning: no namespace of the board can match %s", pattern)
 	}
-	for begun := false; ; {
+	for begun, reached := false, uint64(0); ; {
 		m, err := w.Next(ctx)
+		if err == io.EOF {
+			a.warn("continue with --from %d", reached+1)
+			return nil
+		}
 		if err != nil {
 			return refused(err)
 		}
 		switch m.Kind {
 		case client.MessageEvent, client.MessageEntry:
 			err = show(m.Event, m.Entry, m.ValueGone)
+		case client.MessageBookmark:
+			reached = m.Rev
 		case client.MessageSnapshotBegin:
 			if begun {
 				a.warn("-- the snapshot broke off and starts again --")
@@ -175,7 +200,13 @@ func eventDetail(e *boardpb.Event) string {
 	add("version %d", e.GetVersion())
 	add("generation %d", e.GetGeneration())
 	add("before %d", e.GetPriorGeneration())
-	if e.GetHolder() != "" {
+	switch {
+	case e.GetHolder() == "":
+	case jsonform.IsReceipt(e):
+		parts = append(parts, e.GetHolder())
+	case e.GetKind() == boardpb.Kind_KIND_READ:
+		parts = append(parts, "written by "+e.GetHolder())
+	default:
 		parts = append(parts, "holder "+e.GetHolder())
 	}
 	if e.GetCause() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
@@ -186,6 +217,9 @@ func eventDetail(e *boardpb.Event) string {
 	}
 	if e.GetReason() != "" {
 		parts = append(parts, e.GetReason())
+	}
+	if e.GetNested() {
+		parts = append(parts, "nested loop")
 	}
 	if e.GetTo() != "" {
 		parts = append(parts, "to "+e.GetTo())

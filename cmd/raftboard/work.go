@@ -138,19 +138,24 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 		var all []string
 		for _, one := range r.GetResults() {
 			one.Loop = a.g.loop
+			a.mentionUnposted(one)
 			all = append(all, claimedText(one))
 		}
 		return a.printResult(r, strings.Join(all, "\n"))
 	}
+	a.mentionUnposted(r)
 	return a.printResult(r, claimedText(r))
 }
 
-func claimedText(r *boardpb.Result) string {
-	text := fmt.Sprintf("claimed %s  generation %d  ttl %s  loop %s", r.GetKey(), r.GetGeneration(),
-		render.Duration(r.GetDurationMs()), r.GetLoop())
-	if r.GetRenewed() {
-		text += "  renewed"
+// mentionUnposted points out a claimed key without an item. It may be meant as a lock, or be a typing error.
+func (a *app) mentionUnposted(grant *boardpb.Result) {
+	if grant.GetVersion() == 0 && !grant.GetRenewed() && !grant.GetValueGone() && !a.out.Machine() {
+		a.warn("note: %s was never posted, or was removed; the claim works as a lock", grant.GetKey())
 	}
+}
+
+// previousText lists the earlier holders of a granted item, with their partial work.
+func previousText(r *boardpb.Result) (text string) {
 	for _, p := range r.GetPrevious() {
 		text += fmt.Sprintf("\nbefore: %s, generation %d, ended by %s", p.GetOwner(), p.GetGeneration(),
 			exitcode.EnumWord(p.GetEndedBy().String(), "ENDED_BY_"))
@@ -161,6 +166,16 @@ func claimedText(r *boardpb.Result) string {
 			text += fmt.Sprintf(" (%d more not listed)", n)
 		}
 	}
+	return text
+}
+
+func claimedText(r *boardpb.Result) string {
+	text := fmt.Sprintf("claimed %s  generation %d  ttl %s  loop %s", r.GetKey(), r.GetGeneration(),
+		render.Duration(r.GetDurationMs()), r.GetLoop())
+	if r.GetRenewed() {
+		text += "  renewed"
+	}
+	text += previousText(r)
 	for _, need := range r.GetNeeds() {
 		switch text += "\nneeds: " + need.GetKey(); {
 		case need.GetPurged():

@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -34,6 +35,10 @@ func refused(x *state.Txn, r *boardpb.Result) {
 	case aboutFile != nil && !isFence(r.Code):
 		n.Refusals++
 		ev = aboutFile
+		// An outcome such as not_seen has no code, so the write would look accepted.
+		if ev.Kind == boardpb.Kind_KIND_SENT && r.Code == boardpb.Code_CODE_UNSPECIFIED && x.AtLevel(state.Level2) {
+			ev.Reason = fileOpName(x.Command()) + ": " + strings.ToLower(strings.TrimPrefix(r.Outcome.String(), "OUTCOME_"))
+		}
 	case r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 		n.Conflicts++
 		x.Use(r.Key, func(u *boardpb.Usage) { u.Conflicts++ })

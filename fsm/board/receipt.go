@@ -3,6 +3,7 @@ package board
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -76,8 +77,29 @@ func Receipts(x *state.Txn, o *boardpb.Receipts) *boardpb.Result {
 	if o.Dropped > 0 {
 		ev.Reason += fmt.Sprintf("; the receipts of %d were lost", o.Dropped)
 	}
+	if x.AtLevel(state.Level2) {
+		ev.Holder = whoReadWhom(o.Receipts)
+	}
 	x.Emit(ev)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
+}
+
+// namedPairs keeps the note of a busy second short.
+const namedPairs = 8
+
+// whoReadWhom names the first pairs of reader and author, and counts the others.
+func whoReadWhom(receipts []*boardpb.Receipt) string {
+	var pairs []string
+	for _, one := range receipts {
+		if !one.Detect && one.Author != "" {
+			pairs = append(pairs, one.Principal+" read "+one.Author)
+		}
+	}
+	slices.Sort(pairs)
+	if pairs = slices.Compact(pairs); len(pairs) > namedPairs {
+		pairs = append(pairs[:namedPairs], fmt.Sprintf("and %d more", len(pairs)-namedPairs))
+	}
+	return strings.Join(pairs, ", ")
 }
 
 // phaseRead is the audit of what a node saw somebody read, or ask (SPEC PH-17).

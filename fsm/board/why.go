@@ -123,6 +123,13 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "before", Who: p.Owner, Since: p.EndedWallMs,
 			About: fmt.Sprintf("generation %d ended: %s%s", p.Generation, endName(p.EndedBy), quoted(p.Reason))})
 	}
+	current := &boardpb.Previous{Owner: l.Owner, PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted}
+	for _, p := range append([]*boardpb.Previous{current}, l.Previous...) {
+		if refs := p.PartialRefs; len(refs) > 0 && l.State != done {
+			rows = append(rows, WhyRow{What: "partial", Who: p.Owner, Command: "raftboard get " + refs[0],
+				About: "work in " + SomeOf(refs, uint64(len(refs))+uint64(p.PartialOmitted))})
+		}
+	}
 	return rows
 }
 

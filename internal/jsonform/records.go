@@ -1,6 +1,8 @@
 package jsonform
 
 import (
+	"strings"
+
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
 )
@@ -63,6 +65,9 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("unmet_needs", l.GetUnmet())
 	o.AddSet("partial_refs", l.GetPartialRefs())
 	o.AddSet("partial_omitted", l.GetPartialOmitted())
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
+		o.AddSet("heartbeat_at", Time(heartbeatWall(row)))
+	}
 	return o
 }
 
@@ -70,6 +75,20 @@ func Lease(row *wirepb.LeaseRow) Object {
 func LeaseAt(l *boardpb.Lease, now int64) *wirepb.LeaseRow {
 	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now), FreeInMs: max(0, l.GetFreeTMs()-now),
 		MissedKeepalives: uint32(max(0, now-l.GetHeartbeatTMs()) / max(1, l.GetDurationMs()/3))}
+}
+
+// heartbeatWall estimates when a held lease was last renewed. Only the board time of that is stored.
+func heartbeatWall(row *wirepb.LeaseRow) int64 {
+	l := row.GetLease()
+	if row.GetExpiresInMs() > 0 && row.GetExpiresWallMs() > 0 && l.GetHeartbeatTMs() > l.GetAcquiredTMs() {
+		return row.GetExpiresWallMs() - (l.GetExpiresTMs() - l.GetHeartbeatTMs())
+	}
+	return l.GetAcquiredWallMs() + l.GetHeartbeatTMs() - l.GetAcquiredTMs()
+}
+
+// IsReceipt reports whether an event sums up the reads that a node saw in one second.
+func IsReceipt(e *boardpb.Event) bool {
+	return e.GetKind() == boardpb.Kind_KIND_READ && e.GetSurface() == boardpb.Surface_SURFACE_BOARD
 }
 
 // Event is one line of the feed.
@@ -87,17 +106,25 @@ func Event(e *boardpb.Event) Object {
 	o.AddSet("prior_version", e.GetPriorVersion())
 	o.AddSet("generation", e.GetGeneration())
 	o.AddSet("prior_generation", e.GetPriorGeneration())
-	o.AddSet("holder", e.GetHolder())
+	if !IsReceipt(e) { // a receipt has a sentence for people there
+		o.AddSet("holder", e.GetHolder())
+	}
 	if e.GetCause() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
 		o.Add("cause", EnumWord(e.GetCause().String(), "ENDED_BY_"))
 	}
 	if e.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
 		o.Add("code", EnumWord(e.GetCode().String(), "CODE_"))
 	}
-	o.AddSet("reason", e.GetReason())
+	reason := e.GetReason()
+	if operation, outcome, refused := strings.Cut(reason, ": "); refused && e.GetKind() == boardpb.Kind_KIND_SENT && e.GetCode() == boardpb.Code_CODE_UNSPECIFIED {
+		o.Add("code", outcome)
+		reason = operation
+	}
+	o.AddSet("reason", reason)
 	o.AddSet("to", e.GetTo())
 	o.AddSet("call_id", e.GetCallId())
 	o.AddSet("label", e.GetLabel())
 	o.AddSet("oldest_rev", e.GetOldestRev())
+	o.AddSet("nested", e.GetNested())
 	return o
 }

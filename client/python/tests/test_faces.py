@@ -51,16 +51,13 @@ def claim_by_mcp(curl, options):
 
 
 def test_the_readme_connects_an_agent_in_three_ways(binary, node, tmp_path):
-    script = re.search(r"```sh\n(raftboard mcp config.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    script = re.search(r"\n(raftboard mcp config.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
     assert "localhost:8972" in script
     (tmp_path / "raftboard").symlink_to(Path(shutil.which(binary)).resolve())
     (tmp_path / "clone").mkdir()
     (tmp_path / "clone/client").symlink_to(ROOT / "client")
     environment = os.environ | {
         "PATH": f"{tmp_path}:{Path(sys.executable).parent}:{os.environ['PATH']}",
-        "PIP_NO_INDEX": "1",
-        "PIP_TARGET": str(tmp_path / "site"),
-        "PYTHONPATH": str(tmp_path / "site"),
         "RAFTBOARD_ENDPOINTS": node.grpc[0],
         "RAFTBOARD_TIMEOUT": "1m",
         "RAFTBOARD_URL": node.urls[0],

@@ -25,9 +25,10 @@ func recordShapes() shapes {
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
-			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int`,
+			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
+			heartbeat_at?:time`,
 		"Event": `rev:int sub:int time:time t_ms:int kind key? author? acting_for? loop? execution? seq?:int idempotency_key?
 			version?:int prior_version?:int generation?:int prior_generation?:int holder? cause? code? reason? to? call_id? label?
-			oldest_rev?:int`,
+			oldest_rev?:int nested?:bool`,
 	}
 }

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func repoFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../" + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// pastedLines joins all blocks of a page. It leaves out the lines that build this binary and run these
+// tests, and the demo, which has tests of its own.
+func pastedLines(t *testing.T, page string) (script string) {
+	elsewhere := regexp.MustCompile(`^(go install \./cmd/raftboard|go test \./\.\.\.|(go run \./cmd/)?raftboard demo)\n`)
+	for _, block := range regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(repoFile(t, page), -1) {
+		for line := range strings.Lines(block[1]) {
+			if strings.ContainsAny(line, "#…") { // an interactive zsh takes a comment for arguments
+				t.Errorf("this line cannot be pasted: %s", line)
+			}
+			if !elsewhere.MatchString(line) {
+				script += line
+			}
+		}
+	}
+	return script
+}
+
+func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
+	t.Parallel()
+	for page, want := range map[string]string{
+		"README.md":               `"outcome": ?"ok".*world\n.*claims/apple,apple,APPLE,.*claims/cherry,cherry,CHERRY,`,
+		"docs/getting-started.md": `claimed claims/intro.*\{"file":"usage.md"\}.* complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
+	} {
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			script, grpc, http := pastedLines(t, page), unusedAddr(), unusedAddr()
+			for _, tool := range []string{"curl", "python3"} {
+				if _, err := exec.LookPath(tool); err != nil && strings.Contains(script, tool) {
+					t.Skipf("the page needs %s", tool)
+				}
+			}
+			dir := t.TempDir()
+			if err := os.CopyFS(filepath.Join(dir, "client/python/src"), os.DirFS("../../client/python/src")); err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer cancel()
+			// The node gets free ports, and a failing line must not leave it running.
+			shell := exec.CommandContext(ctx, "sh", "-ec", "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+strings.ReplaceAll(script, "localhost:8972", http))
+			shell.Dir, shell.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
+			shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
+			shell.Env = append(os.Environ(), "TMPDIR="+dir, "no_proxy=*", "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
+				"RAFTBOARD_ENDPOINTS="+grpc, "RAFTBOARD_HTTP_ADDR="+http, "RAFTBOARD_URL=http://"+http)
+			if out, err := shell.CombinedOutput(); err != nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "never posted") {
+				t.Errorf("%v; want %s in:\n%s", err, want, out)
+			}
+		})
+	}
+}
+
+func TestTheWorkerOfTheGoPageReportsErrorsAndStopsInOrder(t *testing.T) {
+	t.Parallel()
+	page, binary := repoFile(t, "docs/go.md"), filepath.Join(t.TempDir(), "worker")
+	if !strings.Contains(page, repoFile(t, "client/examples/worker/main.go")) {
+		t.Error("copy client/examples/worker/main.go into docs/go.md")
+	}
+	if out, err := exec.Command("go", "build", "-o", binary, "raftboard/client/examples/worker").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	_, addr := launchNode(t)
+	run := func(line string) string {
+		out, said, status := raftboard(t, t.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=1m"}, strings.Fields(line)...)
+		if status != 0 {
+			t.Fatalf("%s: %s", line, said)
+		}
+		return out
+	}
+	workUntil := func(says, endpoint, board string, status int) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		worker := exec.CommandContext(ctx, binary)
+		worker.Dir, worker.Env = "../..", []string{"RAFTBOARD_ENDPOINTS=" + endpoint, "RAFTBOARD_BOARD=" + board}
+		stderr, err := worker.StderrPipe()
+		if err == nil {
+			err = worker.Start()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		said := ""
+		for lines := bufio.NewScanner(stderr); !strings.Contains(said, says) && lines.Scan(); {
+			said += lines.Text() + "\n"
+		}
+		if status == 0 {
+			_ = worker.Process.Signal(syscall.SIGTERM) // the exit code shows whether it arrived
+		}
+		_, _ = io.Copy(io.Discard, stderr)
+		if err := worker.Wait(); worker.ProcessState.ExitCode() != status || !strings.Contains(said, says) {
+			t.Errorf("%v; want exit code %d and %q in:\n%s", err, status, says, said)
+		}
+	}
+	workUntil("reconnecting: ", unusedAddr(), "", 0)
+
+	schema := filepath.Join(t.TempDir(), "schema.json")
+	if err := os.WriteFile(schema, []byte(`{"namespaces":[{"pattern":"jobs/*","mode":"leased"}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run("board create other --schema " + schema)
+	workUntil("claims/*", addr, "other", 1)
+
+	run(strings.ReplaceAll(regexp.MustCompile(`post claims/go1 .*`).FindString(page), "'", ""))
+	workUntil("claims/go1 done", addr, "", 0)
+	if feed := run("watch --from 1 --no-follow"); !strings.Contains(feed, "loop_close") {
+		t.Errorf("the worker left its loop open:\n%s", feed)
+	}
+}
