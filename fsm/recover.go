@@ -20,6 +20,8 @@ func (f *FSM) Recover(r Recovery) {
 	s.SetTime(s.T(), r.WallMs)
 	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Nodes, c.LeaderId = []*boardpb.Node{r.Self}, "" })
 	s.EndJob(nil) // its board would keep the generations of the lost cluster
+	// A running fork or restore would build its board with the old generations.
+	s.EndJob(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED})
 	s.LiftGenerations(r.WallMs)
 	for i, name := range last.BoardNames() {
 		if s.BoardExists(name) {

@@ -41,7 +41,7 @@ func OpenSurvivor(path string) (*Survivor, error) {
 		if errors.As(err, &dirErr) && !errors.Is(err, fsm.ErrNewer) && !errors.Is(err, os.ErrPermission) {
 			dirErr.Hint = otherSurvivorHint
 		}
-		return nil, errors.Join(err, d.Close())
+		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
@@ -58,7 +58,12 @@ func openExistingDir(path string) (*Dir, error) {
 func (s *Survivor) View() *state.View { return s.fsm.View() }
 
 // Close unlocks the directory.
-func (s *Survivor) Close() error { return s.dir.Close() }
+func (s *Survivor) Close() error {
+	if s.fsm != nil {
+		s.fsm.Close()
+	}
+	return s.dir.Close()
+}
 
 func (s *Survivor) read() (err error) {
 	empty := &DirError{Dir: s.dir.path, What: "it has never received a cluster's data"}
