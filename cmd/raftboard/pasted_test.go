@@ -24,9 +24,10 @@ func repoFile(t *testing.T, path string) string {
 }
 
 // pastedLines joins all blocks of a page. It leaves out the lines that build this binary and run these
-// tests, and the demo, which has tests of its own.
+// tests, and the demo, which has tests of its own. The lines with curl and Python need more than Go, so
+// client/python/tests/test_faces.py runs them.
 func pastedLines(t *testing.T, page string) (script string) {
-	elsewhere := regexp.MustCompile(`^(go install \./cmd/raftboard|go test \./\.\.\.|(go run \./cmd/)?raftboard demo)\n`)
+	elsewhere := regexp.MustCompile(`^(go install \./cmd/raftboard|go test \./\.\.\.|(go run \./cmd/)?raftboard demo|curl .*|PYTHONPATH=.*)\n`)
 	for _, block := range regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(repoFile(t, page), -1) {
 		for line := range strings.Lines(block[1]) {
 			if strings.ContainsAny(line, "#…") { // an interactive zsh takes a comment for arguments
@@ -43,29 +44,20 @@ func pastedLines(t *testing.T, page string) (script string) {
 func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[string]string{
-		"README.md":               `"outcome": ?"ok".*world\n.*claims/apple,apple,APPLE,.*claims/cherry,cherry,CHERRY,`,
+		"README.md":               `claims/apple,apple,APPLE,.*claims/cherry,cherry,CHERRY,`,
 		"docs/getting-started.md": `claimed claims/intro.*\{"file":"usage.md"\}.* complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
 	} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			script, grpc, http := pastedLines(t, page), unusedAddr(), unusedAddr()
-			for _, tool := range []string{"curl", "python3"} {
-				if _, err := exec.LookPath(tool); err != nil && strings.Contains(script, tool) {
-					t.Skipf("the page needs %s", tool)
-				}
-			}
-			dir := t.TempDir()
-			if err := os.CopyFS(filepath.Join(dir, "client/python/src"), os.DirFS("../../client/python/src")); err != nil {
-				t.Fatal(err)
-			}
+			script, grpc, dir := pastedLines(t, page), unusedAddr(), t.TempDir()
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
 			// The node gets free ports, and a failing line must not leave it running.
-			shell := exec.CommandContext(ctx, "sh", "-ec", "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+strings.ReplaceAll(script, "localhost:8972", http))
+			shell := exec.CommandContext(ctx, "sh", "-ec", "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+script)
 			shell.Dir, shell.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
 			shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
-			shell.Env = append(os.Environ(), "TMPDIR="+dir, "no_proxy=*", "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
-				"RAFTBOARD_ENDPOINTS="+grpc, "RAFTBOARD_HTTP_ADDR="+http, "RAFTBOARD_URL=http://"+http)
+			shell.Env = append(os.Environ(), "TMPDIR="+dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
+				"RAFTBOARD_ENDPOINTS="+grpc)
 			if out, err := shell.CombinedOutput(); err != nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "never posted") {
 				t.Errorf("%v; want %s in:\n%s", err, want, out)
 			}
