@@ -75,6 +75,9 @@ func DefaultConfig() Config {
 // principalName is SPEC F-11.
 const principalName = `^[a-z][a-z0-9_-]{0,47}$`
 
+// nameWithRoles is a name that may give up roles, such as "scout:worker".
+const nameWithRoles = `^[a-z][a-z0-9_-]{0,47}(:[a-z]+(,[a-z]+)*)?$`
+
 // maxEndpoints bounds the endpoints given and those learned together.
 const maxEndpoints = 64
 
@@ -91,8 +94,8 @@ func (c Config) Validate() error {
 			return fmt.Errorf("client: endpoint %q is not host:port", addr)
 		}
 	}
-	if c.As != "" && !regexp.MustCompile(principalName).MatchString(c.As) {
-		return fmt.Errorf("client: As %q is no principal name: it must match %s", c.As, principalName)
+	if c.As != "" && !regexp.MustCompile(nameWithRoles).MatchString(c.As) {
+		return fmt.Errorf("client: As %q is no principal name: it must match %s, with an optional :ROLE,ROLE behind it", c.As, principalName)
 	}
 	if c.tokens() != (tokens{}) && c.TLS == nil {
 		return errors.New("client: a token is sent over TLS alone, and TLS is nil")

@@ -21,7 +21,7 @@ import (
 
 const (
 	// AsHeader is the metadata by which a caller states its name under --auth off, and by which an
-	// operator acts as somebody else.
+	// operator acts as somebody else. As NAME:ROLE,ROLE it gives up its other roles.
 	AsHeader = "raftboard-as"
 	// UserHeader is whom a caller takes itself for under --auth off if it states no name.
 	UserHeader = "raftboard-user"
@@ -35,12 +35,22 @@ const (
 
 // resolveActor is the one function through which an actor enters the system: it turns
 // the credential of a call into who the call is from. With auth "off" the credential is
-// the name the caller states, and every role is granted (SPEC F-10). Else it is a token, or a
+// the name the caller states, with the roles of rolesWithoutAuth. Else it is a token, or a
 // certificate that an operator has let in; a node's certificate is an operator's. It answers
 // unauthenticated without a credential, forbidden for a name that is not the credential's, and
 // bad_request for one outside the grammar.
 func (s *service) resolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
 	md, _ := metadata.FromIncomingContext(ctx)
+	roles := cutRoles(md)
+	actor, refused := s.identify(ctx, md)
+	if refused != nil || roles == nil {
+		return actor, refused
+	}
+	return withRoles(actor, roles)
+}
+
+// identify finds the caller with all the roles that it has.
+func (s *service) identify(ctx context.Context, md metadata.MD) (*boardpb.Actor, *boardpb.Result) {
 	stated, refused := nameIn(md, AsHeader)
 	if s.auth == AuthOff && stated == "" && refused == nil {
 		stated, refused = nameIn(md, UserHeader)
@@ -59,7 +69,7 @@ func (s *service) resolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Re
 			"the call states no name, and with --auth off the name is the credential",
 			"send the metadata raftboard-as (on the command line: --as NAME)")
 	}
-	return &boardpb.Actor{Principal: stated, Roles: everyRole()}, nil
+	return &boardpb.Actor{Principal: stated, Roles: s.rolesWithoutAuth(stated)}, nil
 }
 
 func nameIn(md metadata.MD, header string) (string, *boardpb.Result) {

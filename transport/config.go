@@ -50,6 +50,7 @@ type Config struct {
 	MaxFeatureLevel uint32
 
 	Auth                  string // AuthToken or AuthOff
+	RolesByName           bool   // with AuthOff: a name has the role that it begins with, and otherwise worker
 	UnsafeNoAuthOnNetwork bool   // with auth off, allow addresses that are not loopback
 
 	// TLS names the certificate of this node, its key, and the authorities that it believes. With them
@@ -132,6 +133,8 @@ func (c *Config) Validate() error {
 	switch {
 	case c.Auth != AuthOff && c.Auth != AuthToken:
 		return wrong("auth", fmt.Sprintf("%q is not known", c.Auth), "say --auth token, or --auth off to let every caller state its name")
+	case c.RolesByName && c.Auth != AuthOff:
+		return wrong("roles", "with --auth token, roles come from credentials", "leave --roles out, or say --auth off")
 	case c.Auth == AuthToken && c.TLS == (certs.Paths{}):
 		return wrong("auth", "tokens are checked, and without TLS everybody on the way could read and use them",
 			"give --tls-cert, --tls-key and --tls-ca (raftboard cert makes them), or say --auth off to let every caller state its name, on loopback only")

@@ -148,7 +148,7 @@ func (s *Server) assemble() (err error) {
 	s.enlist = newEnlistment(cfg, self, s.dir, s.book, s.wire)
 	s.links = newPeerLinks(self.Id, s.enlist.clusterID, s.book, s.wire)
 	s.service = &service{
-		self: self, auth: cfg.Auth, exposed: cfg.exposed(), dataDir: cfg.DataDir, started: time.Now(),
+		self: self, auth: cfg.Auth, rolesByName: cfg.RolesByName, exposed: cfg.exposed(), dataDir: cfg.DataDir, started: time.Now(),
 		limits: cfg.Limits, logger: cfg.Logger.Named("service"), book: s.book, forward: newForwarder(s.links),
 		wire: s.wire, identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
 		waiting:   s.enlist.waiting,

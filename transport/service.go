@@ -25,15 +25,16 @@ import (
 // (the session, the unary doubles, the HTTP gateway) is a thin adapter over it and adds
 // no rule of its own.
 type service struct {
-	self    *boardpb.Node
-	auth    string
-	exposed bool // auth is off and an address is not loopback
-	dataDir string
-	started time.Time
-	limits  Limits
-	logger  hclog.Logger
-	book    *addressBook
-	forward *forwarder
+	self        *boardpb.Node
+	auth        string
+	rolesByName bool
+	exposed     bool // auth is off and an address is not loopback
+	dataDir     string
+	started     time.Time
+	limits      Limits
+	logger      hclog.Logger
+	book        *addressBook
+	forward     *forwarder
 
 	wire     *wire // what the certificates say
 	identity func() (clusterID, clusterName string)

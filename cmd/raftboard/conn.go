@@ -94,7 +94,7 @@ func (a *app) warnEnded(e client.Ended) {
 // me is who the nodes take this command for.
 func (a *app) me(ctx context.Context) (string, error) {
 	if a.g.as != "" {
-		return a.g.as, nil
+		return a.asName(), nil
 	}
 	you, err := a.conn.Cluster().WhoAmI(ctx)
 	return you.GetPrincipal(), refused(err)

@@ -32,9 +32,10 @@ func (a *app) devCommand() *cobra.Command {
 	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
 	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data there")
 	c.Flags().StringVar(&level, "log-level", "error", "trace, debug, info, warn, error")
+	c.Flags().BoolVar(&cfg.RolesByName, "roles", false, rolesUsage)
 	declareHTTP(c.Flags(), &cfg, "by default "+defaultHTTPAddr+", or a free port with another --grpc-addr")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
-	fromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "max-feature-level")
+	fromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level")
 	return c
 }
 
@@ -59,6 +60,11 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 	}
 	return a.serve(ctx, cfg, func(s *transport.Server) {
 		a.warn("raftboard dev · one node · no auth · %s · not for production", fate)
+		if cfg.RolesByName {
+			a.warn("Roles go by name: orchestrator, supervisor-2 or operator-1 has that role, and everybody else is a worker.")
+		} else {
+			a.warn("Everybody has every role. To try the rules, call with --as scout:worker, or start with --roles.")
+		}
 		if err := awaitReady(ctx, s); err != nil {
 			return // a signal, or the node failed: serve says which
 		}
@@ -77,6 +83,8 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 			s.GRPCAddr(), endpoint)
 	})
 }
+
+const rolesUsage = "a name such as supervisor-2 has that role, and everybody else is a worker"
 
 const defaultHTTPAddr = "127.0.0.1:8972"
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/user"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -126,7 +127,7 @@ func (a *app) globalFlags(fs *pflag.FlagSet) {
 		"gRPC addresses of nodes; one is enough, several survive its loss")
 	fs.StringVarP(&g.board, "board", "b", "default", "the board to work on")
 	fs.StringVar(&g.loop, "loop", "", "the loop that holds the lease, as claim or run gave it")
-	fs.StringVar(&g.as, "as", "", "your name (default: the name of the system's user)")
+	fs.StringVar(&g.as, "as", "", "your name, or NAME:ROLE to have only that role (default: the name of the system's user)")
 	fs.StringVarP(&g.output, "output", "o", "table", strings.Join(render.Forms(), ", "))
 	fs.BoolVar(&g.noHeaders, "no-headers", false, "no line of column names")
 	fs.BoolVarP(&g.quiet, "quiet", "q", false, "no hints, warnings and progress on stderr")
@@ -216,14 +217,23 @@ func (g *globals) readMode() (wirepb.Consistency, error) {
 		"--consistency %q is none of linearizable, at-least, stale (only at-least goes with --at-least)", g.consistency)
 }
 
+// asName is --as without its roles.
+func (a *app) asName() string {
+	name, _, _ := strings.Cut(a.g.as, ":")
+	return name
+}
+
 // whoAmI is --as, or the system's user folded to the grammar of names.
 func (a *app) whoAmI() (string, error) {
 	if a.g.as != "" {
-		if state.CheckName(a.g.as) != "" {
+		if state.CheckName(a.asName()) != "" {
 			return "", exitcode.Usagef("--as worker-1",
 				"--as %q is no name: a letter a-z, then a-z 0-9 _ -, at most 48; all, swarm, system, anonymous and operator are reserved", a.g.as)
 		}
-		return a.g.as, nil
+		if _, roles, found := strings.Cut(a.g.as, ":"); found && !regexp.MustCompile(`^[a-z]+(,[a-z]+)*$`).MatchString(roles) {
+			return "", exitcode.Usagef("--as scout:worker", "--as %q needs roles after the colon, separated by commas", a.g.as)
+		}
+		return a.asName(), nil
 	}
 	if u, err := user.Current(); err == nil && state.CheckName(foldName(u.Username)) == "" {
 		return foldName(u.Username), nil

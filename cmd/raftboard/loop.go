@@ -156,7 +156,8 @@ func (a *app) loopAlive(r *boardpb.Result, id string) error {
 }
 
 func (a *app) loopCloseCommand() *cobra.Command {
-	return leaf(verb{use: "close [LOOP]", short: "End a loop; what it holds becomes free",
+	var abandoned bool
+	c := leaf(verb{use: "close [LOOP]", short: "End a loop; what it holds becomes free",
 		examples: [2]string{`raftboard loop close`, `raftboard loop close $LOOP`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -170,13 +171,15 @@ func (a *app) loopCloseCommand() *cobra.Command {
 				return err
 			}
 			r, err := settled(b.AttachLoop(id).Do(ctx,
-				&boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: id}}}))
+				&boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: id, Abandoned: abandoned}}}))
 			if err != nil {
 				return err
 			}
 			r.Loop = id
 			return a.printResult(r, "closed loop "+id)
 		}})
+	c.Flags().BoolVar(&abandoned, "abandoned", false, "its process died: if it was a member's last loop, tell those who wait")
+	return c
 }
 
 // loopOf is the loop named as argument, by --loop or RAFTBOARD_LOOP.

@@ -59,7 +59,7 @@ func (a *app) mcpCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			cfg.Name, cfg.User = "raftboard-mcp/"+version(), cmp.Or(a.g.as, o.agent, cfg.User)
+			cfg.Name, cfg.User = "raftboard-mcp/"+version(), cmp.Or(a.asName(), o.agent, cfg.User)
 			if a.stdinTerminal {
 				a.warn("waiting for MCP messages; to connect an agent, run: raftboard mcp config --help")
 			}

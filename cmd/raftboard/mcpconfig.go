@@ -63,7 +63,7 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	case o.url == "":
 		server.Command, err = a.bridgeCommand(fs)
 	default:
-		o.agent = cmp.Or(o.agent, a.g.as, host.Name)
+		o.agent = cmp.Or(o.agent, a.asName(), host.Name)
 		server, err = a.httpServer(o)
 	}
 	if err != nil {

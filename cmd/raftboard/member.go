@@ -39,7 +39,7 @@ func first(args []string) string {
 func (a *app) memberStartCommand() *cobra.Command {
 	var polls bool
 	c := leaf(verb{use: "start [NAME]", short: "Say that a member works on the board; without a name, you",
-		long: "It counts as at work while it has a loop open (raftboard loop open --as NAME) that does not wait: once no member is, who waits\n" +
+		long: "It counts as at work while it has a loop open (raftboard loop open --as NAME) that does not wait: once nobody is, who waits\n" +
 			"is told that nobody will change anything.",
 		examples: [2]string{`raftboard member start --as scout`, `raftboard member start scout --poll --as lead`},
 		args:     cobra.MaximumNArgs(1),
@@ -65,7 +65,7 @@ func (a *app) memberEndCommand() *cobra.Command {
 }
 
 func (a *app) memberListCommand() *cobra.Command {
-	return leaf(verb{use: "list", short: "The members of the board, and what each did with its files",
+	return leaf(verb{use: "list", short: "Who takes part: members, and guests who hold a loop or wrote",
 		long:     membersLong,
 		examples: [2]string{`raftboard member list`, `raftboard member list -o json`},
 		args:     cobra.NoArgs,
@@ -107,6 +107,12 @@ func (a *app) printMembers(ctx context.Context) error {
 }
 
 func memberNotes(row *wirepb.MemberRow, now time.Time) (notes []string) {
+	if row.GetLastAction() != "" {
+		notes = append(notes, "last: "+row.GetLastAction()+" "+row.GetLastKey())
+	}
+	if n := row.GetOpenLoops(); n > 0 {
+		notes = append(notes, "open loops: "+num(uint64(n)))
+	}
 	if seen := row.GetLastSeenWallMs(); seen > 0 {
 		notes = append(notes, "last seen "+render.Duration(max(0, now.UnixMilli()-seen))+" ago")
 	}

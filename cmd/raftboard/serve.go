@@ -86,10 +86,11 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join without a vote")
 	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "shown by status; a node of another name is refused")
 	declareMaxFeatureLevel(fs, cfg)
-	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "token (callers bring a token or a certificate), off (callers state their names)")
+	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "token (callers bring a token or a certificate), off (callers state their names; with --roles, a name such as supervisor-2 has only that role)")
 	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "this node's certificate: speak TLS; needs --tls-key, and --tls-ca for whom to believe")
 	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the key of --tls-cert")
 	fs.StringVar(&cfg.TLS.CA, "tls-ca", "", "the authorities to believe, also of clients; all three files are read again when they change")
+	fs.BoolVar(&cfg.RolesByName, "roles", false, "with --auth off: "+rolesUsage)
 	fs.BoolVar(&cfg.UnsafeNoAuthOnNetwork, "unsafe-no-auth-on-network", false,
 		"with --auth off: addresses that are not loopback")
 	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "of one principal at this node; 0: no limit")
@@ -106,7 +107,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
 	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error")
 	fs.StringVar(&f.logFormat, "log-format", "auto", "auto (text on a terminal), text, json")
-	fold(fs, "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
+	fold(fs, "roles", "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
 	var all []string
 	fs.VisitAll(func(flag *pflag.Flag) {
 		all = append(all, flag.Name)

@@ -43,7 +43,11 @@ func (a *app) startGuard() (guard *job.Guard, stop func(), err error) {
 // answers, the leases run out instead.
 func guardMain() int {
 	for _, loop := range job.RunGuard(os.Stdin) {
-		if err := run(context.Background(), []string{"loop", "close", loop}); exitcode.From(err) == exitcode.Unavailable {
+		err := run(context.Background(), []string{"loop", "close", loop, "--abandoned"})
+		if err != nil { // feature level 1 has only the plain close
+			err = run(context.Background(), []string{"loop", "close", loop})
+		}
+		if exitcode.From(err) == exitcode.Unavailable {
 			return exitcode.Unavailable
 		}
 	}

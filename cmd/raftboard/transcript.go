@@ -27,7 +27,7 @@ func (a *app) postMessageCommand() *cobra.Command {
 	c := leaf(verb{use: "post TEXT", short: "Say something on a desk; --to answers an earlier message",
 		long: "A line that begins with !propose, !support, !object, !refute, !evidence, !question, !commit, !defer or !supersede takes\n" +
 			"part in the deliberation: !support #TOPIC >ANSWERED ^CITED text. @NAME tells somebody: watch --to NAME.",
-		examples: [2]string{`raftboard transcript post '!propose #cache ^12 put a cache before it' --as scout`,
+		examples: [2]string{`raftboard transcript post '!propose #cache put a cache before it' --as scout`,
 			`raftboard transcript post --file report.md --to 17 --desk ops --cite facts/latency@3`},
 		args: cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
@@ -75,7 +75,8 @@ func (a *app) showCommand() *cobra.Command {
 	var window uint32
 	var accept bool
 	q := &wirepb.ProjectQuery{}
-	c := leaf(verb{use: "show", short: "What was said last on a desk, or in a thread",
+	var c *cobra.Command
+	c = leaf(verb{use: "show", short: "What was said last on a desk, or in a thread",
 		long: "Of a desk: what opens a thread, and the first reply to it. --thread N shows a message and what answers it. --fenced\n" +
 			"prints it for an agent, between tags: put that into a user's or a tool's message, never into a system prompt.",
 		examples: [2]string{`raftboard transcript show --desk ops --window 100`, `raftboard transcript show --thread 17 --fenced`},
@@ -86,7 +87,9 @@ func (a *app) showCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			q.Window = &window
+			if c.Flags().Changed("window") {
+				q.Window = &window
+			}
 			got, read, err := b.Project(ctx, q, a.readingAt(atRev))
 			if err != nil {
 				return refused(err)

@@ -57,6 +57,9 @@ func memberObject(row *wirepb.MemberRow) Object {
 	o.AddSet("ended_at", Time(m.GetEndedWallMs()))
 	o.AddSet("gone", m.GetGone())
 	o.AddSet("last_seen_at", Time(row.GetLastSeenWallMs()))
+	o.AddSet("open_loops", uint64(row.GetOpenLoops()))
+	o.AddSet("last_action", row.GetLastAction())
+	o.AddSet("last_key", row.GetLastKey())
 	return o
 }
 

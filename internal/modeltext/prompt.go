@@ -56,7 +56,7 @@ func (b layout) steps(face Face) []step {
 	claims, saves := items && face != GoClient, items && keys && b.ownKey() != ""
 	return []step{
 		{true, "In each shell: `export RAFTBOARD_AS=YOU RAFTBOARD_BOARD={board}; export RAFTBOARD_LOOP=$(raftboard loop open --nonce main --ttl 1h -o name)`", ""},
-		{keys, "Read first, and list before you assume a key is missing: `raftboard list`, `raftboard view KEY` (what others wrote), `raftboard get KEY`", "Read first, and list before you assume a key is missing: `bb_list {}`, `bb_read {\"key\":KEY}`"},
+		{keys, "Read first; never guess keys: `raftboard list`, `raftboard view KEY` (what others wrote), `raftboard get KEY`", "Read first; never guess keys: `bb_list {}`, `bb_read {\"key\":KEY}`"},
 		{claims && b.settings == nil, "Find work: `raftboard claims --free`", "Find work: `bb_claims {}`"},
 		{claims, "Take work until none is left: `raftboard claim --next '{items}' --wait 30s --ttl 10m`",
 			"Take work until none is left: `bb_claim {\"next\":\"{items}\",\"wait\":30}`"},
@@ -66,13 +66,16 @@ func (b layout) steps(face Face) []step {
 		{claims, "Renew within the ttl: `raftboard heartbeat ITEM`", "Renew in time, unless that is done for you: `bb_finish {\"lease\":LEASE,\"action\":\"extend\"}`"},
 		{claims, "Finish: `raftboard complete ITEM --result TEXT --text`, or `raftboard fail ITEM --reason TEXT`",
 			"Finish: `bb_finish {\"lease\":LEASE,\"action\":\"complete\",\"content\":TEXT}`, or action fail with the reason"},
-		{keys && b.ownKey() != "", "Share: `raftboard append KEY TEXT --text`. Cite key@version and one line instead of repeating content.",
-			"Share: `bb_append {\"key\":KEY,\"content\":TEXT,\"summary\":TEXT}`. Cite key@version and one line instead of repeating content."},
-		{keys, "Replace only where you cannot append: `raftboard set KEY TEXT --text --if-version N` (0 creates)", "Replace only where you cannot append: bb_write with the version you read (0 creates)"},
-		{keys && items, "Post work, or a check for somebody else: `raftboard post NEW_ITEM TEXT --text`",
-			"Post work, or a check for somebody else: `bb_write {\"key\":NEW_ITEM,\"content\":TEXT,\"expected_version\":0,\"summary\":TEXT}`"},
+		{keys && b.ownKey() != "", "Share: `raftboard append KEY TEXT --text`. Cite key@version instead of copying.",
+			"Share: `bb_append {\"key\":KEY,\"content\":TEXT,\"summary\":TEXT}`. Cite key@version instead of copying."},
+		{keys, "If you cannot append: `raftboard set KEY TEXT --text --if-version N` (0 creates)", "If you cannot append: bb_write with the version you read (0 creates)"},
+		{keys && items, "Post work, or a check for others: `raftboard post NEW_ITEM TEXT --text`",
+			"Post work, or a check for others: `bb_write {\"key\":NEW_ITEM,\"content\":TEXT,\"expected_version\":0,\"summary\":TEXT}`"},
 		{files, "Draft in /shared_memory/NAME: `raftboard files append PATH TEXT`, `raftboard files view PATH`, `raftboard files str-replace PATH OLD NEW`",
 			"Draft together in /shared_memory/NAME: `mem_append {\"path\":PATH,\"text\":TEXT}`, `mem_view {\"path\":PATH}`, mem_str_replace"},
+		{b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && face != GoClient,
+			"Agree: `raftboard transcript post '!propose #NAME'`; others post '!support #NAME ^ITS_NUMBER'; see `raftboard transcript standings`",
+			"Agree, if you have msg_post: post \"!propose #NAME\"; others post \"!support #NAME ^ITS_NUMBER\"; see msg_standings"},
 		{files && keys, "Wait for others: `raftboard wait /shared_memory 'kv:**' --for 1m`; --stay awaits latecomers",
 			"Wait for others: `mem_wait {\"path\":\"/shared_memory\",\"watch\":[\"kv:**\"],\"after_rev\":LAST_READ_REV,\"timeout\":30}`"},
 		{files && !keys, "Wait for others: `raftboard wait --for 1m`", "Wait for others: `mem_wait {\"timeout\":30}`"},
@@ -122,5 +125,5 @@ func (b layout) customs() string {
 	if declares("decisions") {
 		place = "in decisions"
 	}
-	return method + "; if none is set, the first proposal holds. Record proposals and agreements " + place + ".\n"
+	return method + ", else the first proposal. Record agreements " + place + ".\n"
 }

@@ -18,7 +18,7 @@ func memberRoutes() group {
 	}, shapes: shapes{
 		"Member": `member state delivery sent:int delivered:int read:int notified:int waits:int wait_ms:int idle_ms:int
 			refusals:[RefusalCount] notify_unwired:bool tools_unwired:bool status? started_at?:time ended_at?:time
-			gone?:bool last_seen_at?:time`,
+			gone?:bool last_seen_at?:time open_loops?:int last_action? last_key?`,
 		"RefusalCount": "reason count:int",
 	}}
 }

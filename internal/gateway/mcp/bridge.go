@@ -54,7 +54,8 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Principal: b.Client.As, Caller: lease.Caller{
+	principal, _, _ := strings.Cut(b.Client.As, ":") // roles may follow the name
+	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Principal: principal, Caller: lease.Caller{
 		Client: c, Board: cmp.Or(b.Board, "default"), Agent: cmp.Or(b.Agent, "mcp-"+strings.ToLower(rand.Text())), TTL: loopTTL}}
 
 	var renewing sync.WaitGroup

@@ -71,7 +71,7 @@ func TestALockIsGivenBackWithoutItsGeneration(t *testing.T) {
 func TestAWaitHearsOfTheDefaultDesk(t *testing.T) {
 	run(t, func(t *testing.T, ann, bob *model) {
 		bob.post("claims/a", `"x"`)
-		bob.call("ok", ``, `msg_post {"content":"x"}`)
+		bob.call("ok", `\^12 names no earlier message`, `msg_post {"content":"x ^12"}`)
 		ann.call("ok", `msg:1`, `mem_wait {"watch":["desk:main"],"after_rev":1}`)
 	})
 }

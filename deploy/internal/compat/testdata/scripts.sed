@@ -1,5 +1,12 @@
 # Edits to the released command-line scripts before they run against new nodes. Each needs a reason.
 
+# Writers with an open loop now count as at work without registering, so those of earlier steps end first.
+/^exec raftboard member start --as absent$/i\
+exec sh -ec 'for name in worker-1 w2 w3 writer; do raftboard member start $name; raftboard member end $name; done'\
+exec raftboard wait --as scout --loop $SCOUT
+/^exec raftboard wait --as scout --loop \$SCOUT &all&$/i\
+exec raftboard wait --as writer --loop $WRITER
+
 # A view with a small budget is now the bare count of its entries. Only a budget below 6 is refused.
 s/--limit-tokens 9$/--limit-tokens 5/
 s/limit_tokens is 9; what encloses .* alone/limit_tokens is 5, at least 6/
