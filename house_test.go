@@ -89,24 +89,24 @@ func within(dir string, rooms ...string) bool {
 // always import what lies below itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"fsm/pb":          {},
-		"fsm/state":       {"fsm/pb"},
-		"fsm/board":       {"fsm/pb", "fsm/state"},
-		"fsm/view":        {"fsm/pb", "fsm/state", "internal/fence"},
-		"fsm/phase":       {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/transcript":  {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/files":       {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":             {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/transcript", "fsm/files"},
-		"node":            {"fsm", "internal/platform"},
-		"transport/pb":    {"fsm/pb"},
-		"transport/certs": {}, // the client needs it too
-		"transport":       {"fsm", "node", "transport/pb"},
-		"client":          {"fsm/pb", "transport/pb", "transport/certs"},
-		"cmd":             {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
-		"jepsen":          {"fsm", "node", "transport", "client", "jepsen"},
-		"jepsen/planted":  {}, // it knows no room of the product
-		"deploy":          {},
-		"internal":        {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
+		"fsm/pb":           {},
+		"fsm/state":        {"fsm/pb"},
+		"fsm/board":        {"fsm/pb", "fsm/state"},
+		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
+		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/files":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/transcript", "fsm/files"},
+		"node":             {"fsm", "internal/platform"},
+		"transport/pb":     {"fsm/pb"},
+		"transport/certs":  {}, // the client needs it too
+		"transport":        {"fsm", "node", "transport/pb"},
+		"client":           {"fsm/pb", "transport/pb", "transport/certs"},
+		"cmd":              {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
+		"jepsen":           {"fsm", "node", "transport", "client", "jepsen"},
+		"internal/planted": {}, // it knows no room of the product
+		"deploy":           {},
+		"internal":         {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
 		"internal/gateway/gatewaytest": {"client", "transport"},
 
@@ -115,9 +115,9 @@ func mayImport() map[string][]string {
 	}
 }
 
-// plants is the one room above that a room of the product may import: jepsen/planted is empty
+// plants is the leaf package that even the state machine may import: it is empty
 // without the build tag "faults", which a test of its own proves on the release binary.
-const plants = "jepsen/planted"
+const plants = "internal/planted"
 
 func TestImportsGoOneWay(t *testing.T) {
 	rules := mayImport()

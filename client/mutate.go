@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // mutateAttempts is SPEC KV-7: one attempt and three retries.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	wirepb "raftboard/transport/pb"
 )
 

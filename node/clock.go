@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // The bounds of board time (DESIGN §7).

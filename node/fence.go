@@ -8,7 +8,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // The read fence proves, without a write and without a clock, that no newer leader existed when

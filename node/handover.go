@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // Raft refuses every write during a transfer, and left to itself it picks the voter with the longest

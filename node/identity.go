@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"raftboard/internal/planted"
 	"raftboard/internal/platform"
-	"raftboard/jepsen/planted"
 )
 
 // dirFormat is the format of the data directory; another one is refused.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node/wal"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/node/nodetest"
 )

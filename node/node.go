@@ -16,7 +16,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node/internal/raftlog"
 )
 

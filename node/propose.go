@@ -17,7 +17,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 const (

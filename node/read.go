@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // Kind is the consistency of a read.

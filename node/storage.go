@@ -13,8 +13,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"raftboard/internal/planted"
 	"raftboard/internal/platform"
-	"raftboard/jepsen/planted"
 )
 
 const (

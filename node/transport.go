@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node/internal/raftlog"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
 )

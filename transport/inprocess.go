@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
 )

@@ -17,7 +17,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )

@@ -19,7 +19,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"

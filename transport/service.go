@@ -15,7 +15,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"

@@ -37,8 +37,9 @@ func TestEveryFlagAndVariableUnderDeployExists(t *testing.T) {
 	variableWord := regexp.MustCompile(`\b(RAFTBOARD_[A-Z_]*[A-Z])\b`)
 	found := 0
 	for _, path := range paths {
-		if filepath.Base(filepath.Dir(path)) == "internal" {
-			continue // tests, which are not deployed
+		switch filepath.Base(filepath.Dir(path)) {
+		case "internal", "debian", "helm":
+			continue // tests, scripts that start no node, and a chart whose commands tools/deploy.sh runs
 		}
 		text, err := os.ReadFile(path)
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // fenceTags are the names of the tags between which a server shows what others wrote, on

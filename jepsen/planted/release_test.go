@@ -11,7 +11,7 @@ import (
 // traces is what a binary that can have planted bugs holds, and no other does.
 // Names of bugs are too short to look for; they stand in the code only as what Bug is asked.
 func traces() []string {
-	return []string{"raftboard/jepsen/planted.", "FAULT_CLOCK", "FAULT_FILE", "MUTANT"}
+	return []string{"raftboard/internal/planted.", "FAULT_CLOCK", "FAULT_FILE", "MUTANT"}
 }
 
 // build makes the command the way it is released, or with the tag.
@@ -49,8 +49,8 @@ func TestTheReleaseBinaryHoldsNothingOfThePlantedBugs(t *testing.T) {
 	if !bytes.Contains(names, []byte("raftboard/node.(*Node).Propose")) {
 		t.Fatal("the symbols of the binary are not there to be looked at")
 	}
-	if bytes.Contains(names, []byte("jepsen/planted")) {
-		t.Error("a symbol of jepsen/planted is in the release binary")
+	if bytes.Contains(names, []byte("internal/planted")) {
+		t.Error("a symbol of internal/planted is in the release binary")
 	}
 	for _, trace := range traces() {
 		if bytes.Contains(raw, []byte(trace)) {
@@ -62,7 +62,7 @@ func TestTheReleaseBinaryHoldsNothingOfThePlantedBugs(t *testing.T) {
 func TestABinaryWithTheTagHasThePlantedBugs(t *testing.T) {
 	tagged := build(t, "faults")
 	raw, names := contents(t, tagged), symbols(t, tagged)
-	if !bytes.Contains(names, []byte("raftboard/jepsen/planted.(*plants)")) {
+	if !bytes.Contains(names, []byte("raftboard/internal/planted.(*plants)")) {
 		t.Error("what is planted is not in the binary with the tag: the test above would prove nothing")
 	}
 	for _, trace := range traces() {
