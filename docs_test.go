@@ -25,7 +25,7 @@ func pages(t *testing.T) []string {
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no pages found in docs: %v", err)
 	}
-	return append(paths, "CONTRIBUTING.md", "SECURITY.md", "jepsen/README.md", "cmd/raftboard/REFERENCE.md")
+	return append(paths, "docs/internals/README.md", "CONTRIBUTING.md", "SECURITY.md", "jepsen/README.md", "cmd/raftboard/REFERENCE.md")
 }
 
 // captures returns the first group of every match.
@@ -51,7 +51,7 @@ func anchors(text string) (all []string) {
 }
 
 func TestLinksBetweenPagesResolve(t *testing.T) {
-	for _, page := range append(pages(t), "README.md") {
+	for _, page := range slices.Concat(pages(t), internalsPages(t), []string{"README.md"}) {
 		for _, link := range captures(`\]\(([^)\s]+)\)`, withoutCodeBlocks(readPage(t, page))) {
 			if strings.Contains(link, "://") {
 				continue
