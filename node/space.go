@@ -18,6 +18,24 @@ type space struct {
 	handedOver, warned bool
 }
 
+// Space returns the free bytes on the log's volume, and how many the node requires to accept writes.
+// The last result is false if the volume cannot be measured.
+func (n *Node) Space() (free, required uint64, ok bool) {
+	if n.stores.Free == nil {
+		return 0, 0, false
+	}
+	free, err := n.stores.Free()
+	return free, n.requiredSpace(), err == nil
+}
+
+func (n *Node) requiredSpace() uint64 {
+	required := n.cfg.MinFree + n.fsm.View().StateBytes() // a snapshot has to fit, or the log is never cut
+	if n.space.low.Load() != nil {
+		required += required / 4 // without this margin, writes would stop and resume in turn
+	}
+	return required
+}
+
 // checkSpace is called by housekeep, once a second.
 func (n *Node) checkSpace() {
 	if n.stores.Free == nil {
@@ -28,8 +46,7 @@ func (n *Node) checkSpace() {
 		n.log.Warn("the free space cannot be measured", "directory", n.stores.Where, "error", err)
 		return
 	}
-	need := n.cfg.MinFree + n.fsm.View().StateBytes() // a snapshot has to fit, or the log is never cut
-	was := n.space.low.Load() != nil
+	need, was := n.requiredSpace(), n.space.low.Load() != nil
 	switch {
 	case free < need:
 		low := fmt.Errorf("%d MiB are free on the volume of %s; below %d MiB no writes are taken",
@@ -39,7 +56,7 @@ func (n *Node) checkSpace() {
 			n.log.Error("little space is left: this node takes no writes", "directory", n.stores.Where, "free", free, "needed", need,
 				"hint", spaceHint)
 		}
-	case was && free >= need+need/4: // more than what sets it off, or it would come and go
+	case was:
 		n.log.Info("there is space again: this node takes writes", "directory", n.stores.Where, "free", free)
 		n.space.low.Store(nil)
 		n.space.handedOver, n.space.warned = false, false
