@@ -80,6 +80,9 @@ func (s *State) Paused(board string) bool { return s.delays.paused[board] }
 
 // IsLarge tells whether work on a whole board must be a job.
 func (s *State) IsLarge(board string) bool {
+	if s.forkSource != nil && s.forkSource.name == board {
+		return true // even if it has shrunk since, or the fork's last step would copy what is left now
+	}
 	b := s.boards[board]
 	uncounted := entryTable.on(b).len() + floorTable.on(b).len() // tombstones and floors have no live bytes
 	return s.AtLevel(Level2) && b.head.liveBytes+entryOverhead*uint64(uncounted) > SmallBoardBytes

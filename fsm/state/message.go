@@ -275,18 +275,20 @@ func (b *Board) Shows(p *boardpb.Posted) bool {
 
 // LastMessage is the number of the newest message that the board shows, over all desks.
 func (b *Board) LastMessage() uint64 {
-	n := messageTable.in(b.published).len()
+	messages := messageTable.in(b.published)
+	nth := func(i int) *boardpb.Message {
+		_, r, _ := messages.tree.GetAt(i)
+		p, _ := r.at(b.at) // archiving may have removed it since
+		return p.Message
+	}
+	n := messages.len()
 	if b.past != nil {
-		n = sort.Search(n, func(i int) bool {
-			_, r, _ := messageTable.in(b.published).tree.GetAt(i)
-			return r.newest().Message.Rev > b.past.rev
-		})
+		n = sort.Search(n, func(i int) bool { return nth(i).Rev > b.past.rev })
 	}
 	if n == 0 {
 		return 0
 	}
-	_, r, _ := messageTable.in(b.published).tree.GetAt(n - 1)
-	return r.newest().Message.Sequence
+	return nth(n - 1).Sequence
 }
 
 // Desk calls each for the messages of a desk that stand before a number, the newest first, until it
