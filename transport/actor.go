@@ -33,13 +33,22 @@ const (
 	newsWait = 2 * time.Second // for news of a credential that this node has not heard of
 )
 
+// authenticator finds out who a call is from.
+type authenticator struct {
+	off         bool // the name that a caller states is its credential
+	rolesByName bool // see rolesWithoutAuth
+	member      *localMember
+	strangers   *gate // calls whose credential this node does not know
+	metrics     interface{ Stranger() }
+}
+
 // resolveActor is the one function through which an actor enters the system: it turns
 // the credential of a call into who the call is from. With auth "off" the credential is
 // the name the caller states, with the roles of rolesWithoutAuth. Else it is a token, or a
 // certificate that an operator has let in; a node's certificate is an operator's. It answers
 // unauthenticated without a credential, forbidden for a name that is not the credential's, and
 // bad_request for one outside the grammar.
-func (s *service) resolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
+func (s *authenticator) resolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	roles := cutRoles(md)
 	actor, refused := s.identify(ctx, md)
@@ -50,15 +59,15 @@ func (s *service) resolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Re
 }
 
 // identify finds the caller with all the roles that it has.
-func (s *service) identify(ctx context.Context, md metadata.MD) (*boardpb.Actor, *boardpb.Result) {
+func (s *authenticator) identify(ctx context.Context, md metadata.MD) (*boardpb.Actor, *boardpb.Result) {
 	stated, refused := nameIn(md, AsHeader)
-	if s.auth == AuthOff && stated == "" && refused == nil {
+	if s.off && stated == "" && refused == nil {
 		stated, refused = nameIn(md, UserHeader)
 	}
 	switch {
 	case refused != nil:
 		return nil, refused
-	case s.auth != AuthOff:
+	case !s.off:
 		actor, refused := s.authenticate(ctx, md, stated)
 		if refused != nil {
 			s.metrics.Stranger()
@@ -104,7 +113,7 @@ const nodeOperator = "operator"
 
 // authenticate finds the record of a caller's credential. What it reaches, and whether it still holds,
 // is asked again with each command and each read (board.Admit).
-func (s *service) authenticate(ctx context.Context, md metadata.MD, stated string) (*boardpb.Actor, *boardpb.Result) {
+func (s *authenticator) authenticate(ctx context.Context, md metadata.MD, stated string) (*boardpb.Actor, *boardpb.Result) {
 	cert := certs.Certificate(ctx)
 	token, refused := bearer(md)
 	if refused != nil {
@@ -120,9 +129,9 @@ func (s *service) authenticate(ctx context.Context, md metadata.MD, stated strin
 		return nil, refuse(boardpb.Code_CODE_UNAUTHENTICATED, "the call brings no credential",
 			"give a token (RAFTBOARD_TOKEN, or --token-file), or a client certificate (--cert and --key)")
 	}
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil {
-		return nil, s.noMember()
+		return nil, s.member.noMember()
 	}
 	c := findCaller(n.View(), token, cert)
 	if c == nil { // it may be younger than what this node has applied
@@ -205,10 +214,11 @@ func namesOf(cert *x509.Certificate) []string {
 	return names
 }
 
-// clip shortens what a stranger sent before it is shown in a message.
-func clip(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
+// hopHeader marks a call that one node passed on to another: it is never passed on again
+// (RAFT P33).
+const hopHeader = "raftboard-hop"
+
+// passedOn reports whether another node has forwarded this call.
+func passedOn(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, hopHeader)) > 0
 }

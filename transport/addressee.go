@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -28,9 +29,9 @@ func (a addressee) GetRequestMetadata(context.Context, ...string) (map[string]st
 func (addressee) RequireTransportSecurity() bool { return false }
 
 // checkAddressee refuses a call that is meant for another node. Older binaries name none.
-func (s *service) checkAddressee(ctx context.Context) error {
-	if to := metadata.ValueFromIncomingContext(ctx, addresseeHeader); len(to) > 0 && to[0] != s.self.Id {
-		return status.Errorf(codes.FailedPrecondition, wrongAddressee, s.self.Name)
+func (e *enlistment) checkAddressee(ctx context.Context) error {
+	if to := metadata.ValueFromIncomingContext(ctx, addresseeHeader); len(to) > 0 && to[0] != e.member.self.Id {
+		return status.Errorf(codes.FailedPrecondition, wrongAddressee, e.member.self.Name)
 	}
 	return nil
 }
@@ -59,3 +60,6 @@ func (p *peerLinks) ready(ctx context.Context, id string) bool {
 	state, err := p.state(ctx, id)
 	return err == nil && state.Ready
 }
+
+// statusTimeout bounds how long status waits for another node.
+const statusTimeout = time.Second

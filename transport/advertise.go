@@ -1,35 +1,14 @@
 package transport
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
 const advertiseHint = "give the name or address by which the other nodes reach this one: --advertise n1.example.net"
-
-// advertised is the address that others are told to dial. A name stays a name: it may resolve differently on other
-// machines, and differently tomorrow.
-func (w *wire) advertised(configured, listenAddr string, listener net.Listener) string {
-	host, port, _ := net.SplitHostPort(cmp.Or(configured, listenAddr))
-	boundHost, boundPort, _ := net.SplitHostPort(listener.Addr().String())
-	onlyIPCertified := w.files != nil && w.files.Names(host) != nil && w.files.Names(boundHost) == nil
-	if configured == "" && (wildcard(listenAddr) || onlyIPCertified) {
-		host = boundHost
-	}
-	if configured == "" || port == "0" {
-		port = boundPort
-	}
-	return net.JoinHostPort(host, port)
-}
-
-// wildcard reports whether an address stands for all interfaces. Whoever dials it reaches their own machine.
-func wildcard(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	return err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
-}
 
 // validateAdvertised refuses addresses that other nodes cannot dial. A node without --join may be alone for good, so
 // it may listen on a wildcard; checkJoin then lets nobody join it.
@@ -59,4 +38,16 @@ func (c *Config) warnOfLocalRaftPort() {
 	if len(c.Join) > 0 && !loopback(grpcHost) && loopback(raftHost) {
 		c.Logger.Warn("nodes on other machines cannot reach the Raft port, because it is on loopback", "hint", "--raft-addr "+net.JoinHostPort(grpcHost, port))
 	}
+}
+
+// httpHosts lists the host names that the HTTP port answers to, besides loopback and those of the certificate.
+func (c *Config) httpHosts() []string {
+	hosts := slices.Clone(c.HTTPHosts)
+	for _, addr := range []string{c.HTTPAddr, c.GRPCAddr, c.AdvertiseGRPC} {
+		if host, _, _ := net.SplitHostPort(addr); host != "" {
+			host, _, _ = strings.Cut(host, "%") // a Host header leaves out an IPv6 zone
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }

@@ -115,7 +115,9 @@ func (as *asks) forward(f *forwarder, leader string, term uint64, a *ask) {
 	a.asks = as
 	as.out[a.id] = a
 	as.expect(a.deadline)
-	f.begin(leader, term, a)
+	if call := f.begin(leader, term, a.command, a.deadline, a); call != nil {
+		a.way = call
+	}
 }
 
 // forwarded notes what another node answered. Wake must follow.

@@ -100,10 +100,10 @@ func (b *bell) ring() {
 }
 
 // run rings until ctx ends.
-func (b *bells) run(ctx context.Context, n *node.Node) {
+func (s *hub) run(ctx context.Context, n *node.Node) {
 	for {
 		changed := n.Changed()
-		for _, bell := range b.look(n.View()) {
+		for _, bell := range s.bells.look(n.View()) {
 			runtime.Gosched()
 			bell.ring()
 		}

@@ -69,15 +69,3 @@ func TestOnlyWatchersOfTheBoardThatMovedAreWoken(t *testing.T) {
 		t.Errorf("%d boards are remembered that nobody watches", len(b.boards))
 	}
 }
-
-func TestANodeThatRestoresSaysHowFarItIs(t *testing.T) {
-	s := &service{identity: func() (string, string) { return "id", "name" }, leaving: make(chan struct{})}
-	s.reading("restoring a snapshot", 43)
-	if got := s.ready(); got == nil || got.Error() != "this node is starting: it restores its state from disk (restoring a snapshot: 43 %)" {
-		t.Errorf("it says: %v", got)
-	}
-	s.reading("restoring a snapshot", 100)
-	if got := s.ready(); got == nil || got.Error() != "this node is starting: it restores its state from disk" {
-		t.Errorf("when it is over it says: %v", got)
-	}
-}

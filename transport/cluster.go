@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -26,50 +27,53 @@ const (
 	snapshotChunk  = 256 << 10
 )
 
+// reporter describes the cluster as this node sees it.
+type reporter interface {
+	status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse
+	members() *wirepb.MembersResponse
+	askStates(ctx context.Context, ids []string) []*wirepb.NodeState
+}
+
 // clusterFace is the gRPC face for operators.
 type clusterFace struct {
 	wirepb.UnimplementedClusterServer
+	member  *localMember
+	auth    callers
 	service *service
+	monitor reporter
+	links   *peerLinks
+	logger  hclog.Logger
 }
 
 // operator resolves who calls and requires the operator role.
-func (f clusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
+func (f *clusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
 	return f.privileged(ctx, false)
 }
 
 // privileged admits an operator, and also the backup role if the call only reads.
-func (f clusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.Actor, error) {
-	actor, refused := f.service.resolveActor(ctx)
+func (f *clusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.Actor, error) {
+	actor, refused := f.auth.resolveActor(ctx)
 	allowed := state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) || onlyReads && state.ReadsEverything(actor)
 	if refused == nil && !allowed {
 		refused = refuse(boardpb.Code_CODE_FORBIDDEN, fmt.Sprintf("%s is not an operator", actor.Principal),
 			"use a credential with the operator role")
 	}
-	if n := f.service.node.Load(); refused == nil && n != nil {
+	if n := f.member.node.Load(); refused == nil && n != nil {
 		refused = board.Admit(n.View().Cluster(), actor, board.Reach{Whole: true})
 	}
 	if refused == nil {
-		refused = f.service.notDraining()
+		refused = f.member.notDraining()
 	}
-	return actor, statusOf(refused, f.service.leader())
-}
-
-func (s *service) notDraining() *boardpb.Result {
-	select {
-	case <-s.draining:
-		return notDone("this node is stopping", "repeat it at another node")
-	default:
-		return nil
-	}
+	return actor, statusOf(refused, f.member.leader())
 }
 
 // onLeader runs an operator's act where it belongs: here if this node leads, else by asking
 // the leader, one hop at most. What was not done is tried again while there is time, since
 // an act may begin with handing the leadership over.
-func (f clusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
+func (f *clusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
 	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
 	act, _ := grpc.Method(ctx) // which the replicated log does not hold
-	f.service.logger.Info("an operator acts on the cluster", "act", act, "by", actor.Principal, "acting_for", actor.ActingFor)
+	f.logger.Info("an operator acts on the cluster", "act", act, "by", actor.Principal, "acting_for", actor.ActingFor)
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for {
@@ -85,25 +89,20 @@ func (f clusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
 	}
 }
 
-// passedOn reports whether another node has forwarded this call.
-func passedOn(ctx context.Context) bool {
-	return len(metadata.ValueFromIncomingContext(ctx, hopHeader)) > 0
-}
-
 // fieldMajority marks the refusal of majorityLost, so that the client stops retrying at this node.
 const fieldMajority = "majority"
 
 // majorityLost answers, when so few voters answer that there can be no leader, which ones have
 // to come back and how; nil when enough do. It takes statusTimeout at most.
-func (s *service) majorityLost(ctx context.Context, voters []string) *boardpb.Result {
+func (f *clusterFace) majorityLost(ctx context.Context, voters []string) *boardpb.Result {
 	var missing []string
-	for _, n := range s.askStates(ctx, voters) {
+	for _, n := range f.monitor.askStates(ctx, voters) {
 		if n.Role == "unreachable" {
 			missing = append(missing, fmt.Sprintf("%s (%s)", n.Name, n.GrpcAddr))
 		}
 	}
 	reachable, need := len(voters)-len(missing), len(voters)/2+1
-	if len(voters) == 0 || reachable >= need || ctx.Err() != nil || s.leader() != nil {
+	if len(voters) == 0 || reachable >= need || ctx.Err() != nil || f.member.leader() != nil {
 		return nil
 	}
 	lost := notDone(
@@ -114,46 +113,45 @@ func (s *service) majorityLost(ctx context.Context, voters []string) *boardpb.Re
 	return lost
 }
 
-func (f clusterFace) once(ctx context.Context, actor *boardpb.Actor,
+func (f *clusterFace) once(ctx context.Context, actor *boardpb.Actor,
 	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
-	s := f.service
-	n := s.node.Load()
+	n := f.member.node.Load()
 	if n == nil {
-		return statusOf(s.noMember(), nil)
+		return statusOf(f.member.noMember(), nil)
 	}
 	if n.IsLeader() {
 		if err := here(ctx, n); err != nil {
-			return statusOf(resultOf(err), s.leader())
+			return statusOf(resultOf(err), f.member.leader())
 		}
 		return nil
 	}
 	leader, _ := n.Leader()
 	switch {
 	case passedOn(ctx):
-		return statusOf(notDone("this node does not lead any more", "ask the leader"), s.leader())
-	case leader == "" || leader == s.self.Id:
-		return statusOf(cmp.Or(s.majorityLost(ctx, n.Status().Voters), notDone("no leader is known", "repeat it")), nil)
+		return statusOf(notDone("this node does not lead any more", "ask the leader"), f.member.leader())
+	case leader == "" || leader == f.member.self.Id:
+		return statusOf(cmp.Or(f.majorityLost(ctx, n.Status().Voters), notDone("no leader is known", "repeat it")), nil)
 	}
 	// An act that was sent to a dead or hung leader has an unknown outcome, and cannot be retried.
-	if _, err := s.forward.links.state(ctx, leader); err != nil {
-		return statusOf(notDone("the leader does not answer: "+status.Convert(err).Message(), "repeat it"), s.leader())
+	if _, err := f.links.state(ctx, leader); err != nil {
+		return statusOf(notDone("the leader does not answer: "+status.Convert(err).Message(), "repeat it"), f.member.leader())
 	}
-	conn, err := s.forward.links.conn(leader)
+	conn, err := f.links.conn(leader)
 	if err != nil {
-		return statusOf(notDone(err.Error(), "repeat it"), s.leader())
+		return statusOf(notDone(err.Error(), "repeat it"), f.member.leader())
 	}
-	ctx = metadata.AppendToOutgoingContext(ctx, hopHeader, s.self.Id)
+	ctx = metadata.AppendToOutgoingContext(ctx, hopHeader, f.member.self.Id)
 	if actor.Principal != nodeOperator { // else it is whom our certificate stands for
 		ctx = metadata.AppendToOutgoingContext(ctx, AsHeader, actor.Principal)
 	}
 	err = there(ctx, wirepb.NewClusterClient(conn))
 	if err != nil && resultFromError(err) == nil {
-		return statusOf(unknown(fmt.Sprintf("the leader, node %s, did not answer: %v", leader, status.Convert(err).Message())), s.leader())
+		return statusOf(unknown(fmt.Sprintf("the leader, node %s, did not answer: %v", leader, status.Convert(err).Message())), f.member.leader())
 	}
 	return err
 }
 
-func (f clusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wirepb.AddResponse, error) {
+func (f *clusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wirepb.AddResponse, error) {
 	actor, err := f.operator(ctx)
 	if err != nil {
 		return nil, err
@@ -169,7 +167,7 @@ func (f clusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wire
 	return answer, err
 }
 
-func (f clusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
+func (f *clusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
 	actor, err := f.operator(ctx)
 	if err != nil {
 		return nil, err
@@ -184,7 +182,7 @@ func (f clusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) 
 	return answer, err
 }
 
-func (f clusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest) (*wirepb.PromoteResponse, error) {
+func (f *clusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest) (*wirepb.PromoteResponse, error) {
 	actor, err := f.operator(ctx)
 	if err != nil {
 		return nil, err
@@ -199,7 +197,7 @@ func (f clusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest
 	return answer, err
 }
 
-func (f clusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) (*wirepb.DemoteResponse, error) {
+func (f *clusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) (*wirepb.DemoteResponse, error) {
 	actor, err := f.operator(ctx)
 	if err != nil {
 		return nil, err
@@ -215,7 +213,7 @@ func (f clusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) 
 }
 
 // StepDown hands the leadership over. A transfer may fail; the answer is what happened.
-func (f clusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequest) (*wirepb.StepDownResponse, error) {
+func (f *clusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequest) (*wirepb.StepDownResponse, error) {
 	actor, err := f.operator(ctx)
 	if err != nil {
 		return nil, err
@@ -230,24 +228,23 @@ func (f clusterFace) StepDown(ctx context.Context, request *wirepb.StepDownReque
 			return err
 		})
 	if err == nil && answer == nil {
-		answer = &wirepb.StepDownResponse{Leader: f.service.leader()}
+		answer = &wirepb.StepDownResponse{Leader: f.member.leader()}
 	}
 	return answer, err
 }
 
 // Settings reads the settings of the cluster, and changes those that are named.
-func (f clusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
+func (f *clusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
 	actor, err := f.privileged(ctx, request.GraceMs == nil)
 	if err != nil {
 		return nil, err
 	}
-	s := f.service
-	n := s.node.Load()
+	n := f.member.node.Load()
 	if n == nil {
-		return nil, statusOf(s.noMember(), nil)
+		return nil, statusOf(f.member.noMember(), nil)
 	}
 	if request.GraceMs != nil {
-		answer := s.apply(ctx, actor, &wirepb.ApplyRequest{Command: &boardpb.Command{
+		answer := f.service.apply(ctx, actor, &wirepb.ApplyRequest{Command: &boardpb.Command{
 			IdempotencyKey: request.IdempotencyKey,
 			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs}},
 		}})
@@ -255,34 +252,34 @@ func (f clusterFace) Settings(ctx context.Context, request *wirepb.SettingsReque
 			return nil, err
 		}
 	}
-	view, refused := s.view(ctx, n, node.Consistency{})
+	view, refused := f.service.view(ctx, n, node.Consistency{})
 	if refused != nil {
-		return nil, statusOf(refused, s.leader())
+		return nil, statusOf(refused, f.member.leader())
 	}
 	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level}, nil
 }
 
 // Snapshot takes a snapshot of this node's state and streams it. Any node can.
-func (f clusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
+func (f *clusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
 	ctx := stream.Context()
 	actor, err := f.privileged(ctx, true)
 	if err != nil {
 		return err
 	}
-	n := f.service.node.Load()
+	n := f.member.node.Load()
 	if n == nil {
-		return statusOf(f.service.noMember(), nil)
+		return statusOf(f.member.noMember(), nil)
 	}
 	data, index, term, err := n.Snapshot(ctx)
 	if err != nil {
-		return statusOf(resultOf(err), f.service.leader())
+		return statusOf(resultOf(err), f.member.leader())
 	}
 	defer data.Close()
 	// This View is at least as new as the file, so a rise of the level cannot slip between them.
 	if view := n.View(); needsLevel1(ctx, view) {
 		converted, refused := level1Snapshot(view)
 		if refused != nil {
-			return statusOf(refused, f.service.leader())
+			return statusOf(refused, f.member.leader())
 		}
 		defer func() { _ = converted.Close() }() // closing a pipe cannot fail
 		data, index, term = converted, view.Applied(), view.Term()
@@ -291,7 +288,7 @@ func (f clusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStrea
 	for {
 		size, err := io.ReadFull(data, buffer)
 		if refused := board.Holds(n.View().Cluster(), actor); refused != nil {
-			return statusOf(refused, f.service.leader())
+			return statusOf(refused, f.member.leader())
 		}
 		if size > 0 {
 			chunk := &wirepb.SnapshotChunk{Index: index, Term: term, Data: slices.Clone(buffer[:size])}
@@ -306,4 +303,35 @@ func (f clusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStrea
 			return statusOf(refuse(boardpb.Code_CODE_INTERNAL, "the snapshot cannot be read: "+err.Error(), "take it at another node"), nil)
 		}
 	}
+}
+
+// Status is the cluster as seen from here: the record, and every node's word on itself. A
+// node that does not answer in time is shown as unreachable; status itself never fails for
+// lack of a leader.
+func (f *clusterFace) Status(ctx context.Context, request *wirepb.StatusRequest) (*wirepb.StatusResponse, error) {
+	actor, refused := f.auth.resolveActor(ctx)
+	if refused != nil {
+		return nil, statusOf(refused, f.member.leader())
+	}
+	return f.monitor.status(ctx, actor, request.Local), nil
+}
+
+// Nodes is the list of members with their states.
+func (f *clusterFace) Nodes(ctx context.Context, _ *wirepb.NodesRequest) (*wirepb.NodesResponse, error) {
+	actor, refused := f.auth.resolveActor(ctx)
+	if refused != nil {
+		return nil, statusOf(refused, f.member.leader())
+	}
+	return &wirepb.NodesResponse{Nodes: f.monitor.status(ctx, actor, false).Nodes}, nil
+}
+
+// Members is how clients keep up with the nodes: what this node's own state says, at once.
+func (f *clusterFace) Members(ctx context.Context, _ *wirepb.MembersRequest) (*wirepb.MembersResponse, error) {
+	actor, refused := f.auth.resolveActor(ctx)
+	if refused != nil {
+		return nil, statusOf(refused, f.member.leader())
+	}
+	answer := f.monitor.members()
+	answer.You = actor
+	return answer, nil
 }

@@ -3,7 +3,9 @@ package transport
 import (
 	"context"
 	"fmt"
+	"math"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -182,6 +184,19 @@ func (c *Config) validateTiming() error {
 	return nil
 }
 
+func (c *Config) validateHTTP() error {
+	if c.HTTPAddr != "" && c.Gateway == nil {
+		return &ConfigError{Setting: "http-addr", Problem: "this program has no gateway to serve there", Hint: "run the node with raftboard serve"}
+	}
+	for _, host := range c.HTTPHosts {
+		if host == "" || net.ParseIP(host) == nil && strings.ContainsAny(host, ":/* ") {
+			return &ConfigError{Setting: "http-host", Problem: "\"" + host + "\" is no host name or IP address",
+				Hint: "leave out scheme, port and wildcards: --http-host board.example.com"}
+		}
+	}
+	return nil
+}
+
 // validateTLS wants all three files or none: half a setting must not become plaintext.
 func (c *Config) validateTLS() error {
 	if c.TLS == (certs.Paths{}) {
@@ -217,12 +232,41 @@ func (c *Config) validateAddresses() error {
 	return nil
 }
 
-// loopback says whether only this machine reaches the host. A name is resolved nowhere:
-// only "localhost" is believed.
-func loopback(host string) bool {
-	if host == "localhost" {
-		return true
+// Limits are the admission limits: flags at the edge.
+type Limits struct {
+	InFlight           int // calls being answered at this node, over all faces
+	InFlightPerSession int // calls of one session stream
+	Sessions           int // session streams
+	Watchers           int // watches with a stream of their own, and as many that go on together
+	CallsPerSecond     int // of one principal; 0: no limit
+}
+
+// DefaultLimits fit a node of two cores with thousands of workers.
+func DefaultLimits() Limits {
+	return Limits{InFlight: 4096, InFlightPerSession: 1024, Sessions: 4000, Watchers: 2000}
+}
+
+// Validate refuses limits that would let nothing in.
+func (l Limits) Validate() error {
+	for _, x := range []struct {
+		name  string
+		value int
+	}{
+		{"in flight", l.InFlight}, {"in flight per session", l.InFlightPerSession},
+		{"sessions", l.Sessions}, {"watchers", l.Watchers},
+	} {
+		if x.value < 1 {
+			return fmt.Errorf("limit %q is %d; it must be at least 1", x.name, x.value)
+		}
 	}
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
+	if l.CallsPerSecond < 0 {
+		return fmt.Errorf("limit \"calls per second\" is %d; 0 is none", l.CallsPerSecond)
+	}
+	return nil
+}
+
+// streams is how many calls one connection may have open. Beyond it a client waits without a word, so it
+// lies above the limits that answer with one.
+func (l Limits) streams() uint32 {
+	return uint32(min(l.InFlight+l.Sessions+2*l.Watchers+maxExports+maxHeld+1, math.MaxUint32))
 }

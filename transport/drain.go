@@ -14,9 +14,9 @@ import (
 // The times of a graceful stop (ECOSYSTEM §6.1).
 const (
 	handOverWait = 5 * time.Second  // for the leadership to be taken over
-	finishCalls  = 10 * time.Second // for calls that run when nothing new is let in any more
 	closeWait    = 10 * time.Second // for Raft and the stores
 	hardClose    = 5 * time.Second  // for a node that stopped by itself: its disk may hang
+	lastReceipts = time.Second      // for the receipts of a node that stops
 	// removedFinish is for the calls that run at a node that was removed from the cluster.
 	removedFinish = 2 * time.Second
 )
@@ -45,7 +45,7 @@ func (s *Server) Wait() error {
 		return s.endErr
 	case err := <-s.failure:
 		finish := time.Duration(0)
-		if n := s.service.node.Load(); n != nil && n.Removed(s.service.self.Id) {
+		if n := s.member.node.Load(); n != nil && n.Removed(s.member.self.Id) {
 			finish = removedFinish // its data is sound, and one of the calls may be the removal itself
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), finish)
@@ -66,8 +66,8 @@ func (s *Server) fail(err error) {
 }
 
 func (s *Server) drain(ctx context.Context) {
-	close(s.service.leaving)
-	n := s.service.node.Load()
+	close(s.member.leaving)
+	n := s.member.node.Load()
 	if s.cfg.DrainDelay > 0 {
 		pause(ctx, s.cfg.DrainDelay)
 	}
@@ -78,7 +78,7 @@ func (s *Server) drain(ctx context.Context) {
 		}
 		cancel()
 	}
-	close(s.service.draining)
+	close(s.member.draining)
 	graceful := make(chan struct{})
 	go func() {
 		defer close(graceful)
@@ -91,15 +91,15 @@ func (s *Server) drain(ctx context.Context) {
 	defer timer.Stop()
 	select {
 	case <-graceful:
-		close(s.service.finished)
+		close(s.member.finished)
 		last, cancel := context.WithTimeout(ctx, lastReceipts)
 		defer cancel()
-		s.service.receipts.flush(last, s.service.proposeReceipts)
+		s.service.flushReceipts(last)
 		return
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	close(s.service.finished)
+	close(s.member.finished)
 	s.grpcServer.Stop() // cuts what did not finish, and lets GracefulStop return
 	<-graceful
 }
@@ -113,17 +113,17 @@ func (s *Server) closeAll(ctx context.Context) error {
 	s.http.close()
 	s.serving.Wait()
 	s.stopAdmin()
-	if s.service != nil {
+	if s.member != nil {
 		s.enlist.hangUp(true)
 		s.running.Wait()
-		s.service.forward.close()
+		s.forward.close()
 	}
 	var errs []error
-	if s.service != nil {
-		if n := s.service.node.Load(); n != nil {
+	if s.member != nil {
+		if n := s.member.node.Load(); n != nil {
 			errs = append(errs, closeNode(ctx, n))
 		}
-		s.links.close()
+		s.enlist.links.close()
 	}
 	for _, l := range []interface{ Close() error }{s.grpcListener, s.raftListener, s.adminListener, s.httpListener} {
 		if l != nil {

@@ -12,7 +12,7 @@ import (
 
 // drainLibraryStreams ends the streams of gRPC's health and reflection services when the node drains. They know
 // nothing of draining, so one idle caller would hold up every stop.
-func (s *service) drainLibraryStreams(server any, stream grpc.ServerStream, call *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+func (s interceptors) drainLibraryStreams(server any, stream grpc.ServerStream, call *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	if !strings.HasPrefix(call.FullMethod, "/grpc.") {
 		return next(server, stream)
 	}
@@ -20,7 +20,7 @@ func (s *service) drainLibraryStreams(server any, stream grpc.ServerStream, call
 	defer cancel()
 	go func() {
 		select {
-		case <-s.draining:
+		case <-s.member.draining:
 			cancel()
 		case <-ctx.Done():
 		}

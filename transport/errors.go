@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -199,4 +201,41 @@ func unknown(message string) *boardpb.Result {
 		"repeat it with the same loop and seq, or the same idempotency key: it takes effect once")
 	r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_UNKNOWN, retryAfterMs
 	return r
+}
+
+// retryAfterMs is the pause suggested with unavailable.
+const retryAfterMs = 100
+
+// resultOf is the message for an error of the node below. Whatever is not known to be
+// definite is unknown.
+func resultOf(err error) *boardpb.Result {
+	var refused *node.Refused
+	if errors.As(err, &refused) {
+		return refused.Result
+	}
+	var known interface {
+		error
+		Result() *boardpb.Result
+	}
+	if errors.As(err, &known) {
+		r := known.Result()
+		if r.RetryAfterMs == 0 && r.Code == boardpb.Code_CODE_UNAVAILABLE {
+			r.RetryAfterMs = retryAfterMs
+		}
+		return r
+	}
+	return unknown(err.Error())
+}
+
+// wasNotDone tells a command that was certainly not proposed, and may be elsewhere or later.
+func wasNotDone(r *boardpb.Result) bool {
+	return r.Code == boardpb.Code_CODE_UNAVAILABLE && r.Proposed == boardpb.Proposed_PROPOSED_NO
+}
+
+// clip shortens what a stranger sent before it is shown in a message.
+func clip(s string, most int) string {
+	if len(s) <= most {
+		return s
+	}
+	return strings.ToValidUTF8(s[:most], "") + "…"
 }

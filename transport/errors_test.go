@@ -18,7 +18,7 @@ func TestEveryCodeHasItsPlaceInTheErrorTable(t *testing.T) {
 		if code == boardpb.Code_CODE_UNSPECIFIED {
 			continue
 		}
-		if got := grpcCode(code); got == codes.Unknown || got == codes.OK {
+		if got := status.Code(statusOf(&boardpb.Result{Code: code}, nil)); got == codes.Unknown || got == codes.OK {
 			t.Errorf("%s has no gRPC code: the table in errors.go misses it", name)
 		}
 		r := &boardpb.Result{Code: code, Message: "m", Hint: "h", RetryAfterMs: 7, Field: "f", Reason: "untrusted", Value: []byte("untrusted")}

@@ -29,16 +29,16 @@ func (s *service) serveExport(ctx context.Context, actor *boardpb.Actor, request
 	if refused := checkExport(actor, request); refused != nil {
 		return refused
 	}
-	if refused := s.notDraining(); refused != nil {
+	if refused := s.member.notDraining(); refused != nil {
 		return refused
 	}
 	if refused := s.exports.enter(); refused != nil {
 		return refused
 	}
 	defer s.exports.leave()
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil {
-		return s.noMember()
+		return s.member.noMember()
 	}
 	view, refused := s.view(ctx, n, node.Consistency{Board: request.Board})
 	if refused != nil {
@@ -95,7 +95,7 @@ func (s *service) export(b *state.Board, backup state.Backup, send func(*wirepb.
 	x := &exporter{s: s, send: send, holds: holds, over: time.Now().Add(exportPinned)}
 	digest := backup.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
-		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.self.Id}}})
+		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.self.Id}}})
 	if err == nil {
 		err = backup.Export(x.add)
 	}
@@ -137,7 +137,7 @@ func (x *exporter) flush() error {
 
 func (x *exporter) put(m *wirepb.ExportResponse) error {
 	select {
-	case <-x.s.draining:
+	case <-x.s.member.draining:
 		x.cut = notDone("this node is stopping", "begin anew at another node")
 		return errCut
 	default:
@@ -151,13 +151,4 @@ func (x *exporter) put(m *wirepb.ExportResponse) error {
 		return errCut
 	}
 	return x.send(m)
-}
-
-// digestOf is what describe tells; nothing before the first write.
-func digestOf(b *state.Board) []byte {
-	if b.Implicit() {
-		return nil
-	}
-	sum := b.Digest()
-	return sum[:]
 }

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -12,7 +11,6 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/fsm/view"
 	"raftboard/node"
-	wirepb "raftboard/transport/pb"
 )
 
 // told puts the answer to an operation on files into the words that a member is told. It ends with
@@ -38,7 +36,7 @@ func (s *service) told(ctx context.Context, c *boardpb.Command, r *boardpb.Resul
 
 // fileStatus asks a current View what a loop has not seen; nil if there is none in time.
 func (s *service) fileStatus(ctx context.Context, c *boardpb.Command) *boardpb.FileStatus {
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil || c.Loop == "" {
 		return nil
 	}
@@ -54,17 +52,4 @@ func (s *service) fileStatus(ctx context.Context, c *boardpb.Command) *boardpb.F
 		return nil
 	}
 	return files.StatusOf(b, c.Loop, state.Principal(c.Actor))
-}
-
-func members(b *state.Board, answer *wirepb.ReadResponse) {
-	out := &wirepb.MembersAnswer{}
-	for _, row := range files.Participants(b) {
-		one := &wirepb.MemberRow{Member: row.Member, NotifyUnwired: row.NotifyUnwired, ToolsUnwired: row.ToolsUnwired,
-			LastSeenWallMs: row.LastSeenWallMs, OpenLoops: row.OpenLoops}
-		if e := row.LastChange; e != nil {
-			one.LastAction, one.LastKey = strings.ToLower(strings.TrimPrefix(e.Kind.String(), "KIND_")), e.Key
-		}
-		out.Members = append(out.Members, one)
-	}
-	answer.Answer = &wirepb.ReadResponse_Members{Members: out}
 }

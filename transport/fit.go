@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
 )
 
 // maxAnswerBytes bounds one Result or one answer to a query. The rest of a message is for
@@ -73,17 +72,4 @@ func cutEnded(r *boardpb.Result, size int) *boardpb.Result {
 	out := proto.CloneOf(r)
 	out.Ended = ended[drop:]
 	return out
-}
-
-// fitRead answers the answer to a query, or the refusal that is said instead of one that is
-// too large to send.
-func (s *service) fitRead(answer *wirepb.ReadResponse) *wirepb.ReadResponse {
-	size := proto.Size(answer)
-	if size <= maxAnswerBytes {
-		return answer
-	}
-	r := refuse(boardpb.Code_CODE_TOO_LARGE,
-		fmt.Sprintf("the answer has %d bytes; at most %d can be sent", size, maxAnswerBytes), "ask for less at once")
-	r.Got, r.Limit, r.Field, r.Rev = uint64(size), maxAnswerBytes, "answer", answer.Rev
-	return s.failedRead(r)
 }

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
 )
 
 // large is a Result of a txn whose parts carry more than can be sent.
@@ -62,22 +61,5 @@ func TestT57EndedLeasesThatDoNotFitComeWithALaterAnswer(t *testing.T) {
 	}
 	if len(r.Ended) != n {
 		t.Error("the Result that others hold was changed")
-	}
-}
-
-func TestT57AReadTooLargeToSendBecomesARefusalOfThatRead(t *testing.T) {
-	s := &service{self: &boardpb.Node{Id: "a"}}
-	small := &wirepb.ReadResponse{Rev: 3}
-	if s.fitRead(small) != small {
-		t.Error("an answer that fits was replaced")
-	}
-	answer := &wirepb.ReadResponse{Rev: 3, Answer: &wirepb.ReadResponse_Dump{Dump: &wirepb.DumpAnswer{}}}
-	for range 5 {
-		entry := &boardpb.Entry{Value: bytes.Repeat([]byte("1"), 1<<20)}
-		answer.GetDump().Entries = append(answer.GetDump().Entries, entry)
-	}
-	got := s.fitRead(answer)
-	if r := got.Failure; r.GetCode() != boardpb.Code_CODE_TOO_LARGE || r.Got <= r.Limit || r.Rev != 3 || got.Answer != nil {
-		t.Errorf("got %v", got.Failure)
 	}
 }

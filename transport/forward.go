@@ -58,11 +58,17 @@ type outgoing struct {
 	call    *forwardCall // nil for a cancel
 }
 
+// receiver takes the answer to a command for which no goroutine waits.
+type receiver interface {
+	forwarded(*boardpb.Result, *wirepb.Leader)
+	Wake() // follows once all answers of a message have been handed out
+}
+
 // forwardCall is one command on its way.
 type forwardCall struct {
 	stream *forwardStream
 	id     uint64
-	ask    *ask                         // who is told the answer; nil: it is waited for
+	ask    receiver                     // who is told the answer; nil: it is waited for
 	answer chan *wirepb.ForwardResponse // has room for the one answer
 	state  atomic.Int32                 // queued, then sent or abandoned, whichever comes first
 }
@@ -73,6 +79,7 @@ const (
 	callAbandoned
 )
 
+// newForwarder opens no stream before the first command.
 func newForwarder(links *peerLinks) *forwarder { return &forwarder{links: links} }
 
 // forward sends a command, whose actor is already resolved, to the leader and answers what
@@ -124,23 +131,22 @@ func forwardOf(call *forwardCall, c *boardpb.Command, deadline time.Time) *wirep
 	return &wirepb.ForwardRequest{Id: call.id, Command: c, TimeoutMs: max(time.Until(deadline).Milliseconds(), 1)}
 }
 
-// begin is forward for an ask, which is told the answer.
-func (f *forwarder) begin(to string, term uint64, a *ask) {
+// begin is forward for a receiver, which is told the answer. It returns nil if there is no stream to the leader.
+func (f *forwarder) begin(to string, term uint64, c *boardpb.Command, deadline time.Time, a receiver) *forwardCall {
 	s, err := f.stream(to, term)
 	if err != nil {
 		a.forwarded(notDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do"), nil)
 		a.Wake()
-		return
+		return nil
 	}
 	call := s.register(a)
 	if call == nil {
 		a.forwarded(notDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do"), nil)
 		a.Wake()
-		return
+		return nil
 	}
-	a.way = call
 	select {
-	case s.out <- outgoing{forwardOf(call, a.command, a.deadline), call}:
+	case s.out <- outgoing{forwardOf(call, c, deadline), call}:
 	default:
 		if call.abandon() {
 			s.unregister(call)
@@ -148,6 +154,7 @@ func (f *forwarder) begin(to string, term uint64, a *ask) {
 			a.Wake()
 		}
 	}
+	return call
 }
 
 // GiveUp ends the wait of an ask.
@@ -304,14 +311,14 @@ func (s *forwardStream) receive(stream grpc.BidiStreamingClient[wirepb.ForwardRe
 		for _, answer := range message.More {
 			told = s.hand(told, answer, message.Leader)
 		}
-		for _, a := range told {
-			a.Wake()
+		for _, call := range told {
+			call.ask.Wake()
 		}
 	}
 }
 
 // hand gives one answer to who waits for it, and adds an ask to those that were told.
-func (s *forwardStream) hand(told []*ask, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*ask {
+func (s *forwardStream) hand(told []*forwardCall, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*forwardCall {
 	s.mu.Lock()
 	call := s.pending[answer.Id]
 	delete(s.pending, answer.Id) // one answer each
@@ -323,7 +330,7 @@ func (s *forwardStream) hand(told []*ask, answer *wirepb.ForwardResponse, leader
 	case call == nil:
 	case call.ask != nil:
 		call.ask.forwarded(answer.Result, leader)
-		told = append(told, call.ask)
+		told = append(told, call)
 	default:
 		answer.Leader = leader
 		call.answer <- answer
@@ -357,7 +364,7 @@ func (s *forwardStream) alive() bool {
 }
 
 // register makes a place for an answer; nil if the stream has ended.
-func (s *forwardStream) register(a *ask) *forwardCall {
+func (s *forwardStream) register(a receiver) *forwardCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pending == nil {

@@ -18,9 +18,8 @@ import (
 // Each message is framed as "RBR1", its length in four bytes, and a protobuf message.
 // Both sides read exactly these bytes: what follows belongs to Raft.
 const (
-	handshakeMagic   = "RBR1"
-	maxHandshake     = 64 << 10
-	handshakeTimeout = 5 * time.Second
+	handshakeMagic = "RBR1"
+	maxHandshake   = 64 << 10
 )
 
 // greet is the caller's half. It answers the other side's hello, or why the two do not

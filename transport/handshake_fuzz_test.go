@@ -37,14 +37,3 @@ func FuzzHandshake(f *testing.F) {
 		}
 	})
 }
-
-// FuzzToken: a token is taken apart in one way, and no text of a stranger makes that panic.
-func FuzzToken(f *testing.F) {
-	f.Add("rbt_abcdefgh_SECRET")
-	f.Add("rbt__")
-	f.Fuzz(func(t *testing.T, token string) {
-		if id, secret, ok := SplitToken(token); ok && "rbt_"+id+"_"+secret != token {
-			t.Errorf("%+q is %+q and %+q", token, id, secret)
-		}
-	})
-}

@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/pprof"
@@ -30,7 +29,7 @@ const (
 )
 
 // watchHealth keeps the health service in step with the node until ctx ends.
-func (s *service) watchHealth(ctx context.Context, h *health.Server) {
+func (s *monitor) watchHealth(ctx context.Context, h *health.Server) {
 	set := func(name string, serving bool) {
 		status := healthpb.HealthCheckResponse_NOT_SERVING
 		if serving {
@@ -41,13 +40,13 @@ func (s *service) watchHealth(ctx context.Context, h *health.Server) {
 	tick := time.NewTicker(healthEvery)
 	defer tick.Stop()
 	for {
-		n := s.node.Load()
-		set("", s.notLeaving() == nil)
-		set(boardHealth, s.ready() == nil)
+		n := s.member.node.Load()
+		set("", s.member.notLeaving() == nil)
+		set(boardHealth, s.member.ready() == nil)
 		set(leaderHealth, n != nil && n.IsLeader())
 		select {
 		case <-tick.C:
-		case <-s.leaving:
+		case <-s.member.leaving:
 			h.Shutdown()
 			return
 		case <-ctx.Done():
@@ -57,34 +56,10 @@ func (s *service) watchHealth(ctx context.Context, h *health.Server) {
 	}
 }
 
-// ready answers nil when this node may be given calls: it knows a leader and lags little.
-func (s *service) ready() error {
-	if err := s.notLeaving(); err != nil {
-		return err
-	}
-	n := s.node.Load()
-	if n == nil {
-		return errors.New(s.noMember().Message)
-	}
-	if err := n.Ready(); err != nil {
-		return fmt.Errorf("%w%s", err, s.progress())
-	}
-	return nil
-}
-
-func (s *service) notLeaving() error {
-	select {
-	case <-s.leaving:
-		return errors.New("this node is stopping")
-	default:
-		return nil
-	}
-}
-
 // alive answers nil while the process does its work. It never asks for a quorum: a
 // partition must not get the survivors killed.
-func (s *service) alive() error {
-	n := s.node.Load()
+func (s *monitor) alive() error {
+	n := s.member.node.Load()
 	if n == nil {
 		return nil
 	}
@@ -128,18 +103,19 @@ func (l *looks) within(most time.Duration, look func()) error {
 }
 
 // now is what /metrics shows besides what was counted.
-func (s *service) now() metrics.Now {
+func (s *monitor) now() metrics.Now {
 	var caExpires time.Time
 	if s.wire.files != nil {
 		caExpires = s.wire.files.AuthorityExpires()
 	}
+	sessions, watchers, refused := s.load()
 	return metrics.Now{
-		Ready: s.ready() == nil, CAExpires: caExpires,
-		Node: s.node.Load(), Sessions: s.sessions.inside.Load(), Watchers: s.watching(),
-		Refused:  s.turnedAway(),
+		Ready: s.member.ready() == nil, CAExpires: caExpires,
+		Node: s.member.node.Load(), Sessions: sessions, Watchers: watchers,
+		Refused:  refused,
 		LogBytes: dirBytes(filepath.Join(s.dataDir, "raft")), CertExpires: s.wire.expires(),
 		NameOf: func(id string) string {
-			if known := s.nodeByID(id); known != nil {
+			if known := s.member.nodeByID(id); known != nil {
 				return known.Name
 			}
 			return id
@@ -147,13 +123,10 @@ func (s *service) now() metrics.Now {
 	}
 }
 
-// AdminHandler is what the admin port serves.
-func (s *Server) AdminHandler() http.Handler { return s.service.adminHandler() }
-
 // adminHandler serves the probes of the admin port, with the reason as text in the body, numbers for
 // Prometheus, and the profiles of the Go runtime. They show what this process does and nothing of what
 // a board holds.
-func (s *service) adminHandler() http.Handler {
+func (s *monitor) adminHandler(series http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	probe := func(check func() error) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
@@ -167,8 +140,8 @@ func (s *service) adminHandler() http.Handler {
 		}
 	}
 	mux.HandleFunc("GET /livez", probe(s.alive))
-	mux.HandleFunc("GET /readyz", probe(s.ready))
-	mux.Handle("GET /metrics", s.metrics.Handler())
+	mux.HandleFunc("GET /readyz", probe(s.member.ready))
+	mux.Handle("GET /metrics", series)
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index) // each profile by its name: heap, goroutine, mutex
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
@@ -177,8 +150,8 @@ func (s *service) adminHandler() http.Handler {
 }
 
 // serveAdmin runs the admin port until stop is called.
-func (s *service) serveAdmin(listener net.Listener) (stop func()) {
-	server := &http.Server{Handler: s.adminHandler(), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
+func serveAdmin(listener net.Listener, handler http.Handler) (stop func()) {
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -28,39 +28,22 @@ const (
 	hookRepeats = 3
 )
 
-// Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for
-// each call and before the call goes anywhere else, so every node needs the same ones. Nil is none,
-// and costs nothing. A hook must return when its context ends, after one second, and may run many
-// times at once. What it is given it must not change.
-type Hooks struct {
-	// BeforeWrite is asked about every command that stores or deletes what its author says, before it
-	// is proposed. It answers why the command must not be done, in words for its author, or "". An
-	// error, or no answer in time, rejects it as well, and so is a txn that edits a part of a file.
-	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
-	// AfterRead is told of everything that shows a caller what the board holds, but for an operator's
-	// export, and decides nothing.
-	AfterRead func(context.Context, *Exchange) error
+// hookFuncs mirrors transport.Hooks, which documents it. A nil field is no hook.
+type hookFuncs struct {
+	BeforeWrite func(context.Context, *hookExchange) (rejection string, err error)
+	AfterRead   func(context.Context, *hookExchange) error
 }
 
-// Exchange is what one caller says to a board, or is shown of it.
-type Exchange struct {
-	Board     string
-	Actor     *boardpb.Actor
-	Loop      string
-	CallID    string
-	Operation string        // as the protocol names it: set, file_append; get, watch
-	Message   proto.Message // the operation; or the answer, exactly as it is sent
-	Texts     []Text
+// hookExchange mirrors transport.Exchange.
+type hookExchange struct {
+	Board, Loop, CallID, Operation string
+	Actor                          *boardpb.Actor
+	Message                        proto.Message
+	Texts                          []hookText
 }
 
-// Text is one text of an Exchange, in plain: a JSON string as the text in it, other JSON without
-// needless escapes, so that a word cannot hide in \u0068. Of a write that changes a part of a file
-// the one At "file" is all that the file would then hold: who looks at what each call brings alone
-// misses a word that two calls put together.
-type Text struct {
-	At   string `json:"at"` // the field: "value", "ops/0/set/key"
-	Text string `json:"text"`
-}
+// hookText mirrors transport.Text.
+type hookText struct{ At, Text string }
 
 // proposeHooked asks the hook about a command, and proposes it with what it said. A write that
 // changes a part of a file depends on the text it had: if that is another one by then, the hook is
@@ -83,9 +66,9 @@ func (s *service) proposeHooked(ctx context.Context, c *boardpb.Command) (*board
 
 // boardForHook is a board as this node has it, or else as it is now; nil if there is none.
 func (s *service) boardForHook(ctx context.Context, c *boardpb.Command, now bool) (*state.Board, *boardpb.Result) {
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil {
-		return nil, s.noMember()
+		return nil, s.member.noMember()
 	}
 	view := n.View()
 	if now {
@@ -113,11 +96,11 @@ func (s *service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 		}
 	}
 	said := c.ProtoReflect().Get(op).Message()
-	e := &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: string(op.Name()),
+	e := &hookExchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: string(op.Name()),
 		Message: said.Interface(), Texts: textsOf(nil, "", said)}
 	f, text, edits := files.Preview(b, c)
 	if edits {
-		e.Texts = append(e.Texts, Text{"file", text})
+		e.Texts = append(e.Texts, hookText{"file", text})
 		if h.Edits, h.FileRev = true, f.GetRev(); b != nil {
 			h.Incarnation = b.Incarnation()
 		}
@@ -148,7 +131,7 @@ func hookContext(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // tellHook tells the hook what somebody is shown.
-func (s *service) tellHook(ctx context.Context, e *Exchange) {
+func (s *service) tellHook(ctx context.Context, e *hookExchange) {
 	e.Texts = textsOf(nil, "", e.Message.ProtoReflect())
 	ctx, cancel := hookContext(ctx)
 	defer cancel()
@@ -166,7 +149,7 @@ func chosen(m proto.Message) protoreflect.FieldDescriptor {
 func operationOf(m proto.Message) string { return string(chosen(m).Name()) }
 
 // textsOf adds the texts of a message, in the order of its fields.
-func textsOf(all []Text, at string, m protoreflect.Message) []Text {
+func textsOf(all []hookText, at string, m protoreflect.Message) []hookText {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
 		d := fields.Get(i)
@@ -185,15 +168,15 @@ func textsOf(all []Text, at string, m protoreflect.Message) []Text {
 	return all
 }
 
-func textOf(all []Text, at string, d protoreflect.FieldDescriptor, v protoreflect.Value) []Text {
+func textOf(all []hookText, at string, d protoreflect.FieldDescriptor, v protoreflect.Value) []hookText {
 	switch d.Kind() {
 	case protoreflect.MessageKind:
 		return textsOf(all, at+"/", v.Message())
 	case protoreflect.StringKind:
-		return append(all, Text{at, v.String()})
+		return append(all, hookText{at, v.String()})
 	case protoreflect.BytesKind:
 		if utf8.Valid(v.Bytes()) { // else it is a hash
-			return append(all, Text{at, plain(v.Bytes())})
+			return append(all, hookText{at, plain(v.Bytes())})
 		}
 	}
 	return all

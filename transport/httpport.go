@@ -13,12 +13,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
 )
 
 const (
@@ -29,10 +32,27 @@ const (
 	httpDrainTime = time.Second
 )
 
+// boardService answers commands and queries, and wraps refusals as their answers.
+type boardService interface {
+	apply(context.Context, *boardpb.Actor, *wirepb.ApplyRequest) *wirepb.ApplyResponse
+	read(context.Context, *boardpb.Actor, *wirepb.ReadRequest) *wirepb.ReadResponse
+	applied(*boardpb.Result, *wirepb.Leader) *wirepb.ApplyResponse
+	failedRead(*boardpb.Result) *wirepb.ReadResponse
+}
+
 // httpPort serves the gateway, and implements inprocess.Node for it.
 type httpPort struct {
-	service *service
+	member  *localMember
+	auth    *authenticator
+	service boardService
+	watches *hub
+	cluster wirepb.ClusterServer
+	paces   *paces
+	wire    *wire
+	metrics *metrics.Metrics
+	logger  hclog.Logger
 	hosts   []string
+
 	gateway inprocess.Gateway
 	server  *http.Server
 	cancel  context.CancelFunc // ends the contexts of all requests
@@ -48,27 +68,13 @@ type httpConn struct {
 
 type httpConnKey struct{}
 
-// HTTPAddr is where the node serves HTTP and MCP, or "" if it does not.
-func (s *Server) HTTPAddr() string {
-	if s.httpListener == nil {
-		return ""
-	}
-	return s.httpListener.Addr().String()
-}
-
-func (s *Server) serveHTTP() {
-	ctx, cancel := context.WithCancel(s.ctx)
-	p := &httpPort{service: s.service, cancel: cancel, hosts: slices.Clone(s.cfg.HTTPHosts)}
-	for _, addr := range []string{s.cfg.HTTPAddr, s.cfg.GRPCAddr, s.cfg.AdvertiseGRPC} {
-		if host, _, _ := net.SplitHostPort(addr); host != "" {
-			host, _, _ = strings.Cut(host, "%") // a Host header leaves out an IPv6 zone
-			p.hosts = append(p.hosts, host)
-		}
-	}
-	p.gateway = s.cfg.Gateway(p)
+// open makes the gateway. The function that it returns serves the listener, and fails as http.Server.Serve does.
+func (p *httpPort) open(ctx context.Context, listener net.Listener, gateway func(inprocess.Node) inprocess.Gateway) (serve func() error) {
+	ctx, p.cancel = context.WithCancel(ctx)
+	p.gateway = gateway(p)
 	// A WriteTimeout would cut event streams, so the gateway limits each write instead.
 	p.server = &http.Server{
-		Handler: p, ErrorLog: log.New(httpLog{s}, "", 0), MaxHeaderBytes: maxHeaderBytes,
+		Handler: p, ErrorLog: log.New(httpLog{p, listener.Addr().String()}, "", 0), MaxHeaderBytes: maxHeaderBytes,
 		ReadHeaderTimeout: httpHeaderTime, ReadTimeout: httpRequestTime, IdleTimeout: httpIdleTime,
 		HTTP2:       &http.HTTP2Config{WriteByteTimeout: slowAfter},
 		BaseContext: func(net.Listener) context.Context { return ctx },
@@ -76,17 +82,11 @@ func (s *Server) serveHTTP() {
 			return context.WithValue(ctx, httpConnKey{}, &httpConn{opened: time.Now(), peer: peer.Peer{Addr: c.RemoteAddr()}})
 		},
 	}
-	serve := p.server.Serve
-	if s.wire.files != nil {
-		p.server.TLSConfig = s.wire.files.ClientPort()
-		serve = func(l net.Listener) error { return p.server.ServeTLS(l, "", "") }
+	if p.wire.files == nil {
+		return func() error { return p.server.Serve(listener) }
 	}
-	s.http = p
-	s.serving.Go(func() {
-		if err := serve(s.httpListener); !errors.Is(err, http.ErrServerClosed) {
-			s.portFailed("http-addr", err)
-		}
-	})
+	p.server.TLSConfig = p.wire.files.ClientPort()
+	return func() error { return p.server.ServeTLS(listener, "", "") }
 }
 
 func (p *httpPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -103,10 +103,10 @@ func (p *httpPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.gateway.ServeHTTP(w, r)
 }
 
-func (p *httpPort) Version() string { return p.service.self.Version }
+func (p *httpPort) Version() string { return p.member.self.Version }
 
 func (p *httpPort) IsOwnHost(host string) bool {
-	files := p.service.wire.files
+	files := p.wire.files
 	return loopback(host) || slices.ContainsFunc(p.hosts, func(own string) bool { return strings.EqualFold(own, host) }) ||
 		files != nil && files.Names(host) == nil
 }
@@ -118,19 +118,19 @@ func (p *httpPort) Authenticate(r *http.Request, defaultName string) (inprocess.
 		return last, last.actor, nil
 	}
 	if r.TLS != nil {
-		from.verify.Do(func() { from.peer.AuthInfo = p.service.wire.files.AuthInfo(*r.TLS) })
+		from.verify.Do(func() { from.peer.AuthInfo = p.wire.files.AuthInfo(*r.TLS) })
 	}
-	conn := &inProcessConn{service: p.service, peer: &from.peer,
+	conn := &inProcessConn{port: p, peer: &from.peer,
 		md: metadata.MD{TokenHeader: tokens, AsHeader: names, UserHeader: {defaultName}}}
 	ctx := conn.incoming(r.Context())
-	if p.service.auth != AuthOff {
-		ctx, err := p.service.atTheDoor(ctx, nil)
+	if !p.auth.off {
+		ctx, err := p.auth.atTheDoor(ctx, nil)
 		if err != nil {
 			return nil, nil, resultFromError(err)
 		}
 		defer known(ctx)
 	}
-	actor, refused := p.service.resolveActor(ctx)
+	actor, refused := p.auth.resolveActor(ctx)
 	if refused != nil {
 		return nil, nil, refused
 	}
@@ -143,7 +143,7 @@ func (p *httpPort) Authenticate(r *http.Request, defaultName string) (inprocess.
 // Behind a proxy, several callers share a connection, so tokens are compared in constant time.
 func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) bool {
 	sameSecret := func(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
-	n := c.service.node.Load()
+	n := c.port.member.node.Load()
 	return slices.EqualFunc(c.md[TokenHeader], tokens, sameSecret) && slices.Equal(c.md[AsHeader], names) && c.md[UserHeader][0] == defaultName &&
 		n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
 }
@@ -168,26 +168,16 @@ func (p *httpPort) close() {
 }
 
 // httpLog takes the messages of net/http. Anybody can cause most of them, so their rate is limited.
-type httpLog struct{ s *Server }
+type httpLog struct {
+	port *httpPort
+	addr string
+}
 
 func (l httpLog) Write(line []byte) (int, error) {
 	if text := strings.TrimSpace(string(line)); strings.Contains(text, "panic serving") {
-		l.s.cfg.Logger.Error("an HTTP request panicked", "stack", text)
+		l.port.logger.Error("an HTTP request panicked", "stack", text)
 	} else {
-		l.s.wire.trouble("a connection to the HTTP port failed", l.s.HTTPAddr(), errors.New(text))
+		l.port.wire.trouble("a connection to the HTTP port failed", l.addr, errors.New(text))
 	}
 	return len(line), nil
-}
-
-func (c *Config) validateHTTP() error {
-	if c.HTTPAddr != "" && c.Gateway == nil {
-		return &ConfigError{Setting: "http-addr", Problem: "this program has no gateway to serve there", Hint: "run the node with raftboard serve"}
-	}
-	for _, host := range c.HTTPHosts {
-		if host == "" || net.ParseIP(host) == nil && strings.ContainsAny(host, ":/* ") {
-			return &ConfigError{Setting: "http-host", Problem: "\"" + host + "\" is no host name or IP address",
-				Hint: "leave out scheme, port and wildcards: --http-host board.example.com"}
-		}
-	}
-	return nil
 }

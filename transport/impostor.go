@@ -42,7 +42,7 @@ func sameAddrs(a, b *boardpb.Node) bool {
 // nil when n may be believed. The node answered is as it was known, so its address is one
 // that was reached.
 func (e *enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
-	known := e.nodeByID(n.GetId())
+	known := e.member.nodeByID(n.GetId())
 	if known.GetGrpcAddr() == "" || n.GetRaftAddr() == "" || sameAddrs(known, n) {
 		return nil
 	}

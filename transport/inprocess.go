@@ -22,10 +22,10 @@ import (
 // inProcessConn implements inprocess.Conn. It holds a credential in the form that gRPC gives it, so
 // that resolveActor remains the only place that decides who a caller is.
 type inProcessConn struct {
-	service *service
-	md      metadata.MD
-	peer    *peer.Peer
-	actor   *boardpb.Actor // as on a session, the board checks with each call that its credential still holds
+	port  *httpPort
+	md    metadata.MD
+	peer  *peer.Peer
+	actor *boardpb.Actor // as on a session, the board checks with each call that its credential still holds
 }
 
 func (c *inProcessConn) incoming(ctx context.Context) context.Context {
@@ -34,7 +34,7 @@ func (c *inProcessConn) incoming(ctx context.Context) context.Context {
 
 // admit checks the rate of calls, and gives the node its own copy of the request.
 func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
-	if refused := c.service.paces.take(c.actor); refused != nil {
+	if refused := c.port.paces.take(c.actor); refused != nil {
 		return refused
 	}
 	return copyRequest(own, request)
@@ -55,11 +55,11 @@ func copyRequest(own, request proto.Message) *boardpb.Result {
 func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	own := &wirepb.ApplyRequest{}
 	if refused := c.admit(own, request); refused != nil {
-		return c.service.applied(refused, nil)
+		return c.port.service.applied(refused, nil)
 	}
 	began := time.Now()
-	answer := c.service.apply(ctx, c.actor, own)
-	c.service.metrics.Wrote(metrics.HTTP, own.GetCommand(), answer.Result, time.Since(began))
+	answer := c.port.service.apply(ctx, c.actor, own)
+	c.port.metrics.Wrote(metrics.HTTP, own.GetCommand(), answer.Result, time.Since(began))
 	planted.Point("answer-send")
 	answer.Result = proto.CloneOf(answer.Result) // the state may remember the original
 	return answer
@@ -68,15 +68,15 @@ func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest)
 func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	own := &wirepb.ReadRequest{}
 	if refused := c.admit(own, request); refused != nil {
-		return c.service.failedRead(refused)
+		return c.port.service.failedRead(refused)
 	}
 	began := time.Now()
 	if own.GetDescribe() != nil {
 		// The node would otherwise take the gateway for an old client, and walk the whole board for a digest of level 1.
 		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
 	}
-	answer := c.service.read(ctx, c.actor, own)
-	c.service.metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
+	answer := c.port.service.read(ctx, c.actor, own)
+	c.port.metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
 	return proto.CloneOf(answer) // it points into the state
 }
 
@@ -88,7 +88,7 @@ func (c *inProcessConn) Watch(ctx context.Context, request *wirepb.WatchRequest,
 	// serveWatch gives up on a slow reader while send still blocks, but an HTTP handler must outlive its writes.
 	turn := make(chan struct{}, 1)
 	defer func() { turn <- struct{}{} }()
-	return c.service.serveWatch(ctx, c.actor, own, func(m *sending) error {
+	return c.port.watches.serveWatch(ctx, c.actor, own, func(m *sending) error {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
@@ -106,7 +106,7 @@ func (c *inProcessConn) Invoke(ctx context.Context, method string, request, repl
 		if method != "/"+wirepb.Cluster_ServiceDesc.ServiceName+"/"+m.MethodName {
 			continue
 		}
-		answer, err := m.Handler(clusterFace{service: c.service}, ctx, decode, nil)
+		answer, err := m.Handler(c.port.cluster, ctx, decode, nil)
 		if err == nil {
 			proto.Merge(reply.(proto.Message), answer.(proto.Message))
 		}

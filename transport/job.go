@@ -58,7 +58,7 @@ func (s *service) applyJob(ctx context.Context, actor *boardpb.Actor, c *boardpb
 				continue
 			}
 		case <-ctx.Done():
-		case <-s.draining:
+		case <-s.member.draining:
 		}
 		return s.applied(begun, leader)
 	}

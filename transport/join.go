@@ -32,6 +32,16 @@ const (
 	maxJoinTargets = 64
 )
 
+// joinConfig says how a node finds its cluster. transport.Config documents the fields.
+type joinConfig struct {
+	Join            []string
+	BootstrapExpect int
+	Nonvoter        bool
+	ClusterName     string
+	Timing          node.Timing
+	Logger          hclog.Logger
+}
+
 // enlistment is how this node comes to belong to a cluster, once in its life (ECOSYSTEM
 // §1.1). Fresh nodes that expect to found one exchange Hello over --join, each with the
 // sorted ids it sees. When exactly as many as expected report the same set, the one with
@@ -39,14 +49,15 @@ const (
 // to accept that durably, and then bootstraps. A node that was stopped in between resumes.
 // Where a cluster is found instead, the node asks to join it.
 type enlistment struct {
-	cfg      *Config
-	self     *boardpb.Node
-	dir      *node.Dir
-	book     *addressBook
-	wire     *wire
-	logger   hclog.Logger
-	links    *peerLinks                    // these two are set when the parts are tied together
-	nodeByID func(id string) *boardpb.Node // what is known of a node; nil if nothing is
+	cfg    joinConfig
+	self   *boardpb.Node
+	dir    *node.Dir
+	book   *addressBook
+	wire   *wire
+	logger hclog.Logger
+	links  *peerLinks
+	member *localMember
+	layer  *streamLayer // below the node; set before it
 
 	process  string         // tells this process from others with its id
 	asking   chan struct{}  // a token for each known address that is being asked
@@ -72,13 +83,15 @@ type sighting struct {
 	sees []string // the ids it reported; nil if it only called
 }
 
-func newEnlistment(cfg *Config, self *boardpb.Node, dir *node.Dir, book *addressBook, wire *wire) *enlistment {
+// newEnlistment makes no connection yet.
+func newEnlistment(cfg joinConfig, local *localMember, dir *node.Dir, book *addressBook, wire *wire) *enlistment {
 	e := &enlistment{
-		cfg: cfg, self: self, dir: dir, book: book, wire: wire, logger: cfg.Logger.Named("join"),
+		cfg: cfg, member: local, self: local.self, dir: dir, book: book, wire: wire, logger: cfg.Logger.Named("join"),
 		process: newProcess(),
 		asking:  make(chan struct{}, rivalsAtOnce), refusals: rate.Sometimes{First: 1, Interval: progressEvery},
 		enlisted: make(chan struct{}), seen: map[string]*sighting{}, conns: map[string]*grpc.ClientConn{},
 	}
+	e.links = newPeerLinks(e.self.Id, e.clusterID, book, wire)
 	if e.clusterID() != "" {
 		e.done()
 	}

@@ -1,8 +1,8 @@
 package transport
 
 import (
+	"context"
 	"fmt"
-	"math"
 	"sync/atomic"
 	"time"
 
@@ -24,48 +24,26 @@ const (
 	defaultCallTimeout = 10 * time.Second
 	// maxCallTimeout is the longest deadline a call on a session may ask for.
 	maxCallTimeout = 10 * time.Minute
-	// retryAfterMs is the pause suggested with unavailable.
-	retryAfterMs = 100
 )
 
-// Limits are the admission limits: flags at the edge.
-type Limits struct {
-	InFlight           int // calls being answered at this node, over all faces
-	InFlightPerSession int // calls of one session stream
-	Sessions           int // session streams
-	Watchers           int // watches with a stream of their own, and as many that go on together
-	CallsPerSecond     int // of one principal; 0: no limit
-}
+// The bounds of one message with several answers.
+const (
+	maxPacked      = 256
+	maxPackedBytes = 1 << 20
+	packedExtra    = 8 // tag and length of one
+)
 
-// DefaultLimits fit a node of two cores with thousands of workers.
-func DefaultLimits() Limits {
-	return Limits{InFlight: 4096, InFlightPerSession: 1024, Sessions: 4000, Watchers: 2000}
-}
+// The time limits that several ports share.
+const (
+	handshakeTimeout = 5 * time.Second
+	connAge          = 30 * time.Minute
+	slowAfter        = 10 * time.Second // a reader that takes nothing for so long is cut off
+	finishCalls      = 10 * time.Second // for calls that run when nothing new is let in any more
+)
 
-// Validate refuses limits that would let nothing in.
-func (l Limits) Validate() error {
-	for _, x := range []struct {
-		name  string
-		value int
-	}{
-		{"in flight", l.InFlight}, {"in flight per session", l.InFlightPerSession},
-		{"sessions", l.Sessions}, {"watchers", l.Watchers},
-	} {
-		if x.value < 1 {
-			return fmt.Errorf("limit %q is %d; it must be at least 1", x.name, x.value)
-		}
-	}
-	if l.CallsPerSecond < 0 {
-		return fmt.Errorf("limit \"calls per second\" is %d; 0 is none", l.CallsPerSecond)
-	}
-	return nil
-}
-
-// streams is how many calls one connection may have open. Beyond it a client waits without a word, so it
-// lies above the limits that answer with one.
-func (l Limits) streams() uint32 {
-	return uint32(min(l.InFlight+l.Sessions+2*l.Watchers+maxExports+maxHeld+1, math.MaxUint32))
-}
+// streamAge is when a session or a watch is asked to open anew. It is shorter than what
+// the connection is granted, so that no call is cut in the middle (ECOSYSTEM §3).
+const streamAge = 30 * time.Minute
 
 // gate counts what is inside and turns away what would exceed its limit.
 type gate struct {
@@ -94,11 +72,14 @@ func (g *gate) enter() *boardpb.Result {
 
 func (g *gate) leave() { g.inside.Add(-1) }
 
-func (s *service) watching() int64 { return s.watchers.inside.Load() + s.together.inside.Load() }
-
-func (s *service) turnedAway() (n uint64) {
-	for _, g := range []*gate{s.watchers, s.together, s.shared, s.sessions, s.inFlight} {
-		n += g.refused.Load()
+// pause waits, and says whether there is still time.
+func pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
 	}
-	return n
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"raftboard/transport/certs"
 )
 
 const (
@@ -18,6 +21,23 @@ const (
 	// debianHostIP is where Debian's /etc/hosts puts the machine's own names.
 	debianHostIP = "127.0.1.1"
 )
+
+// openWire reads the certificates, if there are to be any.
+func openWire(cfg *Config) (*wire, error) {
+	if cfg.TLS == (certs.Paths{}) {
+		return newWire(cfg.Network.Dial, nil, cfg.Logger), nil
+	}
+	files, err := certs.OpenNode(cfg.TLS)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
+			Hint: fmt.Sprintf("the node's user must be able to read the files and enter their directory; run as root: chown %d %q %q %q",
+				os.Geteuid(), cfg.TLS.Cert, cfg.TLS.Key, cfg.TLS.CA)}
+	} else if err != nil {
+		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
+			Hint: "raftboard cert show FILE says what a certificate is good for, raftboard cert issue makes one"}
+	}
+	return newWire(cfg.Network.Dial, files, cfg.Logger), nil
+}
 
 // openPort listens on the address that a flag gives.
 func (s *Server) openPort(flag, addr string) (net.Listener, error) {

@@ -60,38 +60,38 @@ func (l *streamLayer) hearsLocked(id string) bool {
 }
 
 // lost is told that the last connection from a peer ended.
-func (s *service) lost(id string) {
-	if n := s.node.Load(); n != nil {
+func (e *enlistment) lost(id string) {
+	if n := e.member.node.Load(); n != nil {
 		n.Disconnected(id)
 	}
 }
 
 // greeted is told that a member is there. One that was down is waited for, with pauses that have grown.
-func (s *service) greeted(id string) {
-	s.forward.links.again(id)
-	if n := s.node.Load(); n != nil {
+func (e *enlistment) greeted(id string) {
+	e.links.again(id)
+	if n := e.member.node.Load(); n != nil {
 		n.Greeted(id)
 	}
 }
 
 // orphan is this node as one whose leader's process has ended, or the zero Orphan.
-func (s *service) orphan(ctx context.Context, leader string) (node.Orphan, error) {
-	n := s.node.Load()
+func (e *enlistment) orphan(ctx context.Context, leader string) (node.Orphan, error) {
+	n := e.member.node.Load()
 	if n == nil {
 		return node.Orphan{}, nil
 	}
-	if gone, err := s.layer.gone(ctx, leader); !gone {
+	if gone, err := e.layer.gone(ctx, leader); !gone {
 		return node.Orphan{}, err
 	}
 	return n.Orphan(leader), nil
 }
 
 // Orphan tells another node whether the process of the leader has ended, as seen from here.
-func (f *peerFace) Orphan(ctx context.Context, request *wirepb.OrphanRequest) (*wirepb.OrphanResponse, error) {
-	if _, err := f.member(ctx); err != nil {
+func (f *peerHandler) Orphan(ctx context.Context, request *wirepb.OrphanRequest) (*wirepb.OrphanResponse, error) {
+	if _, err := f.checkCaller(ctx); err != nil {
 		return nil, err
 	}
-	o, err := f.service.orphan(ctx, request.LeaderId)
+	o, err := f.enlist.orphan(ctx, request.LeaderId)
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}

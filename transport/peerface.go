@@ -3,56 +3,35 @@ package transport
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"runtime/debug"
 	"slices"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/board"
-	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/planted"
 	"raftboard/node"
+	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
 )
 
-const (
-	maxForwarded  = 4096 // commands of one peer that are being proposed here
-	maxAddedBytes = 2048 // by the first node: an actor of two names and some roles, and what hooks said
-)
+const maxForwarded = 4096 // commands of one peer that are being proposed here
 
 // peerFace is the face for the other nodes. Only here a command may arrive with an actor:
 // the node that sends it has resolved the credential.
 type peerFace struct {
-	wirepb.UnimplementedPeerServer
-	service *service
-	enlist  *enlistment
-}
-
-// member lets a call pass that comes from a node of this cluster, and answers the node below.
-func (f *peerFace) member(ctx context.Context) (*node.Node, error) {
-	n := f.service.node.Load()
-	if n == nil {
-		return nil, status.Error(codes.Unavailable, "this node does not belong to a cluster yet")
-	}
-	err := checkPeer(ctx, f.enlist.clusterID(), func(id string) bool {
-		return id != f.service.self.Id && f.service.nodeByID(id) != nil // a node never asks itself
-	})
-	if err != nil {
-		return nil, err
-	}
-	return n, f.service.checkAddressee(ctx)
+	*peerHandler
+	member  *localMember
+	service panicReporter
+	monitor interface{ ownState() *wirepb.NodeState }
+	metrics *metrics.Metrics
 }
 
 // Fence answers the index that a follower's read has to reach (RAFT, the read fence).
 func (f *peerFace) Fence(ctx context.Context, _ *wirepb.FenceRequest) (*wirepb.FenceResponse, error) {
-	n, err := f.member(ctx)
+	n, err := f.checkCaller(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +44,7 @@ func (f *peerFace) Fence(ctx context.Context, _ *wirepb.FenceRequest) (*wirepb.F
 
 // Digest answers this node's digest after an entry, if it remembers it.
 func (f *peerFace) Digest(ctx context.Context, request *wirepb.DigestRequest) (*wirepb.DigestResponse, error) {
-	n, err := f.member(ctx)
+	n, err := f.checkCaller(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,20 +57,20 @@ func (f *peerFace) Digest(ctx context.Context, request *wirepb.DigestRequest) (*
 
 // NodeStatus answers this node's own row of `status`.
 func (f *peerFace) NodeStatus(ctx context.Context, _ *wirepb.NodeStatusRequest) (*wirepb.NodeStatusResponse, error) {
-	if _, err := f.member(ctx); err != nil {
+	if _, err := f.checkCaller(ctx); err != nil {
 		return nil, err
 	}
-	return &wirepb.NodeStatusResponse{State: f.service.ownState()}, nil
+	return &wirepb.NodeStatusResponse{State: f.monitor.ownState()}, nil
 }
 
 // Forward proposes what other nodes were asked. It never forwards further: who does not
 // lead any more answers that nothing was done, and who might lead now.
 func (f *peerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]) error {
-	n, err := f.member(stream.Context())
+	n, err := f.checkCaller(stream.Context())
 	if err != nil {
 		return err
 	}
-	p := &forwarded{service: f.service, node: n, stream: stream, asks: newAsks()}
+	p := &forwarded{peerFace: f, node: n, stream: stream, asks: newAsks()}
 	defer p.asks.end()
 	requests, ended, done := make(chan *wirepb.ForwardRequest), make(chan error, 1), make(chan struct{})
 	defer close(done)
@@ -114,12 +93,12 @@ func (f *peerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest
 
 // forwarded is the receiving end of one forwarding stream; its loop alone sends.
 type forwarded struct {
-	service *service
-	node    *node.Node
-	stream  grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]
-	packs   bool // the other node takes several answers in one message
-	asks    *asks
-	ready   []*wirepb.ForwardResponse // to be sent
+	*peerFace
+	node   *node.Node
+	stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]
+	packs  bool // the other node takes several answers in one message
+	asks   *asks
+	ready  []*wirepb.ForwardResponse // to be sent
 }
 
 func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan error) error {
@@ -135,7 +114,7 @@ func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan er
 				return nil
 			}
 			return err
-		case <-p.service.finished:
+		case <-p.member.finished:
 			return nil
 		}
 		if err := p.flush(); err != nil {
@@ -152,14 +131,14 @@ func (p *forwarded) flush() error {
 			r = resultOf(a.err)
 		}
 		if a.committed() {
-			p.service.metrics.Committed(time.Since(a.began))
+			p.metrics.Committed(time.Since(a.began))
 		}
 		p.ready = append(p.ready, &wirepb.ForwardResponse{Id: a.id, Result: fitResult(r)})
 	}
 	if len(p.ready) == 0 {
 		return nil
 	}
-	leader := p.service.leader()
+	leader := p.member.leader()
 	for ready := p.ready; len(ready) > 0; {
 		n, size := 1, proto.Size(ready[0])
 		for p.packs && n < len(ready) && n < maxPacked {
@@ -228,31 +207,4 @@ func (p *forwarded) take(request *wirepb.ForwardRequest) {
 	}()
 	now := time.Now()
 	p.asks.begin(p.node, &ask{id: request.Id, command: request.Command, began: now, deadline: now.Add(timeout)})
-}
-
-// checkForwarded refuses what no node sends: a command without the actor that the first
-// node resolved, or with one that no credential can give, or larger than one that a client
-// may send and what a node adds. Receipts alone are a node's own.
-func checkForwarded(c *boardpb.Command) *boardpb.Result {
-	if r := checkFromOutside(c, maxRequestBytes+maxAddedBytes); r != nil {
-		return r
-	}
-	actor := c.GetActor()
-	if c.GetReceipts() != nil && actor.GetPrincipal() == board.SystemActor().Principal && actor.ActingFor == "" {
-		return nil // what another node showed its readers
-	}
-	if why := state.CheckName(actor.GetPrincipal()); why != "" && actor.GetPrincipal() != nodeOperator {
-		return badField("command.actor", "the forwarded command's principal "+why, "")
-	}
-	if actor.ActingFor != "" {
-		if why := state.CheckName(actor.ActingFor); why != "" {
-			return badField("command.actor", "whom the forwarded command's principal acts for: "+why, "")
-		}
-	}
-	for _, role := range actor.Roles {
-		if _, known := boardpb.Role_name[int32(role)]; !known || role == boardpb.Role_ROLE_UNSPECIFIED {
-			return badField("command.actor", fmt.Sprintf("the forwarded command's actor has role %d, which is none", role), "")
-		}
-	}
-	return nil
 }

@@ -3,9 +3,13 @@ package transport
 import (
 	"context"
 	"fmt"
+	"net"
 
+	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -13,20 +17,41 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// hopHeader marks a call that one node passed on to another: it is never passed on again
-// (RAFT P33).
-const hopHeader = "raftboard-hop"
+// peerHandler answers the calls of the Peer service that concern membership.
+type peerHandler struct {
+	wirepb.UnimplementedPeerServer
+	member *localMember
+	enlist *enlistment
+}
+
+// handler returns the answering side of the enlistment.
+func (e *enlistment) handler() *peerHandler { return &peerHandler{member: e.member, enlist: e} }
+
+// checkCaller lets a call pass that comes from a node of this cluster, and answers the node below.
+func (f *peerHandler) checkCaller(ctx context.Context) (*node.Node, error) {
+	n := f.member.node.Load()
+	if n == nil {
+		return nil, status.Error(codes.Unavailable, "this node does not belong to a cluster yet")
+	}
+	err := checkPeer(ctx, f.enlist.clusterID(), func(id string) bool {
+		return id != f.member.self.Id && f.member.nodeByID(id) != nil // a node never asks itself
+	})
+	if err != nil {
+		return nil, err
+	}
+	return n, f.enlist.checkAddressee(ctx)
+}
 
 // Hello tells who this node is, what it belongs to and whom it knows. It is how fresh nodes
 // find each other and how members learn of new addresses (RAFT P27).
-func (f *peerFace) Hello(ctx context.Context, request *wirepb.HelloRequest) (*wirepb.HelloResponse, error) {
+func (f *peerHandler) Hello(ctx context.Context, request *wirepb.HelloRequest) (*wirepb.HelloResponse, error) {
 	if err := grpc.SetHeader(ctx, metadata.Pairs(processHdr, f.enlist.process)); err != nil {
 		return nil, err
 	}
-	return f.enlist.answerHello(ctx, f.service, request), nil
+	return f.enlist.answerHello(ctx, request), nil
 }
 
-func (e *enlistment) answerHello(ctx context.Context, s *service, request *wirepb.HelloRequest) *wirepb.HelloResponse {
+func (e *enlistment) answerHello(ctx context.Context, request *wirepb.HelloRequest) *wirepb.HelloResponse {
 	ours, caller := e.clusterID(), request.GetNode()
 	_, intent, err := e.dir.Intent()
 	answer := &wirepb.HelloResponse{ClusterId: ours, Node: e.self, Timing: timingOf(e.cfg.Timing),
@@ -57,11 +82,11 @@ func (e *enlistment) answerHello(ctx context.Context, s *service, request *wirep
 		if sameTiming(request.Timing, e.cfg.Timing) {
 			e.sight(caller, request.Seen)
 		}
-	case ours != "" && request.ClusterId == ours && s.nodeByID(caller.Id) != nil:
+	case ours != "" && request.ClusterId == ours && e.member.nodeByID(caller.Id) != nil:
 		e.book.learn(caller)
-		s.greeted(caller.Id)
+		e.greeted(caller.Id)
 	}
-	answer.Seen, answer.Leader = e.seenIDs(), s.leader()
+	answer.Seen, answer.Leader = e.seenIDs(), e.member.leader()
 	if request.ClusterId == ours {
 		answer.Nodes = e.book.all()
 	}
@@ -69,8 +94,8 @@ func (e *enlistment) answerHello(ctx context.Context, s *service, request *wirep
 }
 
 // Intent asks a fresh node to accept, durably and once, what the new cluster will be.
-func (f *peerFace) Intent(ctx context.Context, request *wirepb.IntentRequest) (*wirepb.IntentResponse, error) {
-	if err := f.service.checkAddressee(ctx); err != nil {
+func (f *peerHandler) Intent(ctx context.Context, request *wirepb.IntentRequest) (*wirepb.IntentResponse, error) {
+	if err := f.enlist.checkAddressee(ctx); err != nil {
 		return nil, err
 	}
 	e := f.enlist
@@ -99,23 +124,22 @@ func (f *peerFace) Intent(ctx context.Context, request *wirepb.IntentRequest) (*
 
 // Join lets a node in, or takes down the present addresses of one that is in. The leader
 // does it; another node passes the call on once.
-func (f *peerFace) Join(ctx context.Context, request *wirepb.JoinRequest) (*wirepb.JoinResponse, error) {
-	s := f.service
-	n := s.node.Load()
+func (f *peerHandler) Join(ctx context.Context, request *wirepb.JoinRequest) (*wirepb.JoinResponse, error) {
+	n := f.member.node.Load()
 	if n == nil {
-		return nil, statusOf(s.noMember(), nil)
+		return nil, statusOf(f.member.noMember(), nil)
 	}
 	if refused := f.checkJoin(request); refused != nil {
-		return nil, statusOf(refused, s.leader())
+		return nil, statusOf(refused, f.member.leader())
 	}
 	if live := f.enlist.rival(ctx, request.Node); live != nil {
-		return nil, statusOf(refuse(boardpb.Code_CODE_EXISTS, rivalAt(live.GrpcAddr), rivalHint), s.leader())
+		return nil, statusOf(refuse(boardpb.Code_CODE_EXISTS, rivalAt(live.GrpcAddr), rivalHint), f.member.leader())
 	}
 	if !n.IsLeader() {
 		return f.passJoinOn(ctx, n, request)
 	}
 	if err := n.AddNode(ctx, request.Node, request.Nonvoter); err != nil {
-		return nil, statusOf(resultOf(err), s.leader())
+		return nil, statusOf(resultOf(err), f.member.leader())
 	}
 	f.enlist.book.learn(request.Node)
 	identity := f.enlist.dir.Identity()
@@ -123,7 +147,7 @@ func (f *peerFace) Join(ctx context.Context, request *wirepb.JoinRequest) (*wire
 		Nodes: append(f.enlist.book.all(), f.enlist.self)}, nil
 }
 
-func (f *peerFace) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
+func (f *peerHandler) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 	e := f.enlist
 	ours := e.dir.Identity()
 	switch {
@@ -131,7 +155,7 @@ func (f *peerFace) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 		return badField("node", "a node that joins needs an id and a name", "")
 	case request.Node.RaftAddr == "" || request.Node.GrpcAddr == "":
 		return badField("node", "a node that joins must say where it is reached", "set --advertise")
-	case (wildcard(e.self.GrpcAddr) || wildcard(e.self.RaftAddr)) && e.nodeByID(request.Node.Id) == nil:
+	case (wildcard(e.self.GrpcAddr) || wildcard(e.self.RaftAddr)) && e.member.nodeByID(request.Node.Id) == nil:
 		return refuse(boardpb.Code_CODE_WRONG_STATE, fmt.Sprintf("node %s has no address that other nodes can dial", e.self.Name),
 			fmt.Sprintf("restart %s with --advertise HOST", e.self.Name))
 	case request.ClusterId != "" && request.ClusterId != ours.ClusterID:
@@ -149,17 +173,29 @@ func (f *peerFace) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 }
 
 // passJoinOn asks the leader, unless another node has passed the call on already.
-func (f *peerFace) passJoinOn(ctx context.Context, n *node.Node, request *wirepb.JoinRequest) (*wirepb.JoinResponse, error) {
-	s := f.service
+func (f *peerHandler) passJoinOn(ctx context.Context, n *node.Node, request *wirepb.JoinRequest) (*wirepb.JoinResponse, error) {
 	leader, _ := n.Leader()
-	if md, _ := metadata.FromIncomingContext(ctx); len(md.Get(hopHeader)) > 0 || leader == "" || leader == s.self.Id {
-		return nil, statusOf(notDone("no leader is known that could let a node in", "repeat it"), s.leader())
+	if md, _ := metadata.FromIncomingContext(ctx); len(md.Get(hopHeader)) > 0 || leader == "" || leader == f.member.self.Id {
+		return nil, statusOf(notDone("no leader is known that could let a node in", "repeat it"), f.member.leader())
 	}
-	peer, err := s.forward.links.to(leader)
+	peer, err := f.enlist.links.to(leader)
 	if err != nil {
-		return nil, statusOf(notDone(err.Error(), "repeat it"), s.leader())
+		return nil, statusOf(notDone(err.Error(), "repeat it"), f.member.leader())
 	}
-	return peer.Join(metadata.AppendToOutgoingContext(ctx, hopHeader, s.self.Id), request)
+	return peer.Join(metadata.AppendToOutgoingContext(ctx, hopHeader, f.member.self.Id), request)
+}
+
+// openRaftPort begins to take Raft's connections.
+func (e *enlistment) openRaftPort(ctx context.Context, listener net.Listener) raft.StreamLayer {
+	e.book.learn(e.self) // a copy of this directory asks here whether we live
+	cluster := e.clusterID()
+	e.layer = newStreamLayer(streamLayerConfig{
+		id: e.self.Id, listener: listener, dial: e.wire.dialRaft, take: e.wire.takeRaft, book: e.book,
+		hello:  func() *wirepb.HelloRequest { return &wirepb.HelloRequest{ClusterId: cluster, Node: e.self} },
+		admit:  e.admit(ctx, e.member.node.Load),
+		logger: e.cfg.Logger.Named("raft-port"), lost: e.lost,
+	})
+	return e.layer
 }
 
 // admit answers a connection to the Raft port (RAFT P26): only members of this cluster that

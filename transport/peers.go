@@ -3,15 +3,12 @@ package transport
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -25,10 +22,7 @@ const (
 	clusterHeader = "raftboard-cluster"
 	nodeHeader    = "raftboard-node"
 
-	peerPing     = 20 * time.Second // of an idle link; servers allow one every 10 s
-	peerPingWait = 10 * time.Second
-	peerDialWait = 2 * time.Second
-	fenceTry     = 2 * time.Second // one try: a leader that is cut off must not hold a read for longer
+	fenceTry = 2 * time.Second // one try: a leader that is cut off must not hold a read for longer
 )
 
 // peerLinks are this node's gRPC connections to the others: one each, made when first
@@ -51,26 +45,6 @@ type peerLink struct {
 
 func newPeerLinks(self string, cluster func() string, book *addressBook, wire *wire) *peerLinks {
 	return &peerLinks{self: self, cluster: cluster, book: book, wire: wire, links: map[string]*peerLink{}}
-}
-
-// peer makes a connection that connects by itself and tries again soon. With TLS the node there must
-// have a certificate for the host in addr.
-func (w *wire) peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
-		grpc.WithTransportCredentials(w.toPeer(addr)),
-		grpc.WithContextDialer(w.dial),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxCallSendMsgSize(maxMessageBytes)),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{
-			Time: peerPing, Timeout: peerPingWait, PermitWithoutStream: true,
-		}),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			Backoff: backoff.Config{
-				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
-			},
-			MinConnectTimeout: peerDialWait,
-		}),
-		grpc.WithDisableServiceConfig(),
-	)...)
 }
 
 // to answers a client of the Peer service of a node. It does not block.
@@ -138,6 +112,9 @@ type askPeers struct {
 	links *peerLinks
 	own   func(ctx context.Context, leader string) (node.Orphan, error) // what Orphan asks of this node
 }
+
+// peers returns the calls that the node below makes to other nodes.
+func (e *enlistment) peers() node.Peers { return askPeers{e.links, e.orphan} }
 
 // Fence asks a node, which believes to lead, for an index behind a read fence.
 func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {

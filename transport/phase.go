@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -9,7 +8,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
-	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -100,41 +98,4 @@ func checkPhaseWait(request *wirepb.ReadRequest) *boardpb.Result {
 		return nil
 	}
 	return badField("wait_ms", fmt.Sprintf("%d ms; 0 to %d", q.Phase.WaitMs, maxPhaseWait.Milliseconds()), "wait again when the time is up")
-}
-
-// awaitPhase waits, where the caller asked for it, until a phase that is another's is completed
-// or the time is up, also for a role that may read it before. It goes on from the View that the
-// read began with, by what this node applies.
-func (s *service) awaitPhase(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest, view *state.View) *state.View {
-	q, ok := request.Query.(*wirepb.ReadRequest_Phase)
-	if !ok || q.Phase.GetWaitMs() == 0 || request.AtRev > 0 { // what was will not be completed
-		return view
-	}
-	shows := func(view *state.View) *state.Board {
-		b := view.Board(request.Board)
-		if b != nil && request.Execution != "" {
-			b = b.In(request.Execution) // what an ended one left is not waited for
-		}
-		return b
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.Phase.WaitMs)*time.Millisecond)
-	defer cancel()
-	for {
-		changed := n.Changed()
-		if newest := n.View(); newest.Applied() > view.Applied() {
-			view = newest
-		}
-		b := shows(view)
-		if b == nil || request.Incarnation != "" && b.Incarnation() != request.Incarnation {
-			return view
-		}
-		if row, refused := phase.Read(b, actor, q.Phase.Phase); refused != nil || !row.Foreign || b.Ended() {
-			return view
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return view
-		}
-	}
 }

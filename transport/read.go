@@ -2,86 +2,19 @@ package transport
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"time"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm/board"
+	"raftboard/fsm/files"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
-
-// read answers one query. The answer is a pure function of one View: a board at one rev,
-// which the answer names. A refusal is in its failure.
-func (s *service) read(ctx context.Context, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
-	if refused := s.enter(); refused != nil {
-		return s.failedRead(refused)
-	}
-	defer s.inFlight.leave()
-	want, refused := checkRead(request)
-	if refused != nil {
-		return s.failedRead(refused)
-	}
-	n := s.node.Load()
-	if n == nil {
-		return s.failedRead(s.noMember())
-	}
-	view, refused := s.view(ctx, n, want)
-	if refused != nil {
-		return s.failedRead(refused)
-	}
-	view = s.awaitPhase(ctx, n, actor, request, view)
-	answer := s.readView(view, s.leader(), actor, request)
-	matchBackupDigest(ctx, view, actor, answer.GetDescribe())
-	if answer.Failure == nil && request.GetBoards() == nil && s.hooks.AfterRead != nil {
-		s.tellHook(ctx, &Exchange{Board: request.Board, Actor: actor, Loop: request.Loop, CallID: request.CallId,
-			Operation: operationOf(request), Message: answer})
-	}
-	return answer
-}
-
-// readView answers a query from a View, and notes what it shows.
-func (s *service) readView(view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
-	answer := &wirepb.ReadResponse{NodeId: s.self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
-	if request.GetBoards() != nil {
-		if answer.Failure = board.Holds(view.Cluster(), actor); answer.Failure == nil {
-			answer.Answer = &wirepb.ReadResponse_Boards{Boards: boardsAnswer(view, actor)}
-		}
-		return s.fitRead(answer)
-	}
-	refused := mayRead(view, actor, request)
-	if refused != nil {
-		answer.Failure = refused
-		return answer
-	}
-	b, refused := boardOf(view, request.Board, request.Incarnation)
-	if refused == nil {
-		answer.Rev, answer.Incarnation = b.Rev(), b.Incarnation()
-		answer.Ended = board.EndedFor(b, request.Loop, state.Principal(actor))
-		b, refused = board.AsOf(b, request.AtRev)
-	}
-	if refused == nil && request.Execution != "" {
-		b = b.In(request.Execution)
-	}
-	if refused == nil {
-		answer.Rev = b.Rev()
-		if refused = query(b, actor, request, answer); b.Lack() > 0 {
-			refused, answer.Answer = board.Reached(b), nil
-		}
-	}
-	if refused != nil {
-		answer.Failure = refused
-	}
-	if answer = s.fitRead(answer); answer.Failure == nil {
-		s.readAnswer(b, actor, request, answer)
-	}
-	return answer
-}
 
 // checkRead looks at what a query says of itself, before anything is asked of the cluster.
 func checkRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) {
@@ -159,23 +92,6 @@ func readsExecutions(request *wirepb.ReadRequest) bool {
 		return true
 	}
 	return false
-}
-
-// view gets a View that satisfies the consistency asked for. The node below tries again
-// while there is time; it waits for a leader and a majority at most unavailableAfter.
-func (s *service) view(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
-	began := time.Now()
-	want.Within = unavailableAfter // no context of its own: a read that passes at once needs no timer
-	view, err := n.Read(ctx, want)
-	if want.Kind == node.Linearizable && err == nil {
-		s.metrics.Fenced(time.Since(began))
-	}
-	if err != nil {
-		r := resultOf(err)
-		r.Proposed = boardpb.Proposed_PROPOSED_NO // a read leaves nothing behind
-		return nil, r
-	}
-	return view, nil
 }
 
 // boardOf finds a board in a View, and refuses one that is not the caller's.
@@ -465,4 +381,26 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		return boardpb.Surface_SURFACE_FILE
 	}
 	return boardpb.Surface_SURFACE_UNSPECIFIED
+}
+
+func members(b *state.Board, answer *wirepb.ReadResponse) {
+	out := &wirepb.MembersAnswer{}
+	for _, row := range files.Participants(b) {
+		one := &wirepb.MemberRow{Member: row.Member, NotifyUnwired: row.NotifyUnwired, ToolsUnwired: row.ToolsUnwired,
+			LastSeenWallMs: row.LastSeenWallMs, OpenLoops: row.OpenLoops}
+		if e := row.LastChange; e != nil {
+			one.LastAction, one.LastKey = strings.ToLower(strings.TrimPrefix(e.Kind.String(), "KIND_")), e.Key
+		}
+		out.Members = append(out.Members, one)
+	}
+	answer.Answer = &wirepb.ReadResponse_Members{Members: out}
+}
+
+// digestOf is what describe tells; nothing before the first write.
+func digestOf(b *state.Board) []byte {
+	if b.Implicit() {
+		return nil
+	}
+	sum := b.Digest()
+	return sum[:]
 }

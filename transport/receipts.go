@@ -10,13 +10,11 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
-const (
-	receiptsEvery = time.Second // between two commands of this node for one board
-	lastReceipts  = time.Second // for the receipts of a node that stops
-)
+const receiptsEvery = time.Second // between two commands of this node for one board
 
 // receipts gathers who was shown what others wrote, at the node that showed it (SPEC F-26):
 // in memory, so that no read waits for it, and for a second, so that a thousand reads are one
@@ -97,32 +95,33 @@ func (r *receipts) ring() {
 	}
 }
 
-// run proposes what was gathered until ctx ends, at most once a second.
-func (r *receipts) run(ctx context.Context, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
+// runReceipts proposes what was gathered until ctx ends, at most once a second.
+func (s *service) runReceipts(ctx context.Context) {
 	for {
 		select {
-		case <-r.wake:
+		case <-s.receipts.wake:
 		case <-ctx.Done():
 			return
 		}
 		if !pause(ctx, receiptsEvery) {
 			return
 		}
-		r.flush(ctx, propose)
+		s.flushReceipts(ctx)
 	}
 }
 
-// flush proposes what was gathered, each board's once. What is not known to have been applied
+// flushReceipts proposes what was gathered, each board's once. What is not known to have been applied
 // counts as dropped; a board that is gone, or closed, takes nothing any more.
-func (r *receipts) flush(ctx context.Context, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
+func (s *service) flushReceipts(ctx context.Context) {
+	r := s.receipts
 	r.mu.Lock()
 	all := r.pending
 	r.pending = map[boardID]*reads{}
 	r.mu.Unlock()
-	r.send(ctx, all, propose)
+	r.send(ctx, all, s.proposeReceipts)
 }
 
-// flushLoop is flush for a board on which a loop has read, so that its wait does not report what it has just seen.
+// flushLoop is flushReceipts for a board on which a loop has read, so that its wait does not report what it has just seen.
 func (r *receipts) flushLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
 	own := map[boardID]*reads{}
 	r.mu.Lock()
@@ -272,9 +271,9 @@ func (s *service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 func (s *service) readResult(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
 	all := showingResult(r, nil)
 	if s.hooks.AfterRead != nil && (len(all) > 0 || c.GetFileView() != nil && r.Outcome == boardpb.Outcome_OUTCOME_OK) {
-		s.tellHook(ctx, &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: operationOf(c), Message: r})
+		s.tellHook(ctx, &hookExchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: operationOf(c), Message: r})
 	}
-	if n := s.node.Load(); len(all) > 0 && n != nil {
+	if n := s.member.node.Load(); len(all) > 0 && n != nil {
 		s.wasRead(n.View().Board(c.Board), c.Actor, c.Loop, all...)
 	}
 }
@@ -299,11 +298,11 @@ func showingResult(r *boardpb.Result, all []shown) []shown {
 }
 
 // readMessage notes what a message of a watch shows, which is nothing without values.
-func (s *service) readMessage(ctx context.Context, w *watch, actor *boardpb.Actor, m *wirepb.WatchResponse) {
+func (s *service) readMessage(ctx context.Context, n *node.Node, name string, actor *boardpb.Actor, m *wirepb.WatchResponse) {
 	if s.hooks.AfterRead != nil && (m.GetEntry() != nil || m.GetEvents() != nil) {
-		s.tellHook(ctx, &Exchange{Board: w.name, Actor: actor, Operation: "watch", Message: m})
+		s.tellHook(ctx, &hookExchange{Board: name, Actor: actor, Operation: "watch", Message: m})
 	}
-	b := w.node.View().Board(w.name)
+	b := n.View().Board(name)
 	switch m := m.Message.(type) {
 	case *wirepb.WatchResponse_Entry:
 		s.wasRead(b, actor, "", showing(m.Entry)...)
@@ -343,6 +342,14 @@ func showing(entries ...*boardpb.Entry) (all []shown) {
 		if e != nil && !e.Deleted && len(e.Value) > 0 {
 			all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author})
 		}
+	}
+	return all
+}
+
+// showingMessages are messages that were sent with what they say.
+func showingMessages(messages ...*boardpb.Message) (all []shown) {
+	for _, m := range messages {
+		all = append(all, shown{ref: state.MessageKey(m.Sequence), version: 1, author: m.Author.GetId()})
 	}
 	return all
 }

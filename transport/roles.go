@@ -14,7 +14,7 @@ func roleWord(r boardpb.Role) string { return strings.ToLower(strings.TrimPrefix
 
 // rolesWithoutAuth is what --auth off grants a name. With --roles, "supervisor" and "supervisor-2"
 // are supervisors, and a name that begins with no role is a worker.
-func (s *service) rolesWithoutAuth(name string) []boardpb.Role {
+func (s *authenticator) rolesWithoutAuth(name string) []boardpb.Role {
 	if !s.rolesByName {
 		return everyRole()
 	}

@@ -1,35 +1,19 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
-	"path/filepath"
+	"net/http"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/health"
-	healthpb "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/reflection"
 
-	"raftboard/fsm"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/metrics"
-	wirepb "raftboard/transport/pb"
-)
-
-const (
-	minClientPing = 10 * time.Second // a client that pings more often is cut off
-	serverPing    = 20 * time.Second // how the server notices clients that are gone
-	connAge       = 30 * time.Minute
-	connAgeGrace  = streamAge + 5*time.Minute // streams end by themselves before
 )
 
 // Server is one running node with its faces, from Start to Stop.
@@ -37,8 +21,11 @@ type Server struct {
 	cfg     Config
 	service *service
 	dir     *node.Dir
-	book    *addressBook
-	links   *peerLinks
+	member  *localMember
+	watches *hub
+	monitor *monitor
+	metrics *metrics.Metrics
+	forward *forwarder
 	wire    *wire
 	enlist  *enlistment
 
@@ -89,7 +76,8 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.assemble(); err != nil {
+	s.assembleMember()
+	if err := s.assembleAPI(); err != nil {
 		return nil, err
 	}
 	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) }) // who starts at the same time gets an answer
@@ -134,71 +122,21 @@ func (s *Server) listen() error {
 	return nil
 }
 
-// assemble makes the parts and ties them together.
-func (s *Server) assemble() (err error) {
-	cfg, identity := &s.cfg, s.dir.Identity()
-	self := &boardpb.Node{
-		Id: identity.NodeID, Name: identity.NodeName, Version: cfg.Version, MaxLevel: cmp.Or(cfg.MaxFeatureLevel, fsm.MaxLevel),
-		GrpcAddr: s.wire.advertised(cfg.AdvertiseGRPC, cfg.GRPCAddr, s.grpcListener),
-		RaftAddr: s.wire.advertised(cfg.AdvertiseRaft, cfg.RaftAddr, s.raftListener),
-	}
-	cfg.warnOfLocalRaftPort()
-	s.wire.named(self.GrpcAddr, self.RaftAddr)
-	s.book = openAddressBook(filepath.Join(cfg.DataDir, node.AddressBookFile), cfg.Logger.Named("addresses"))
-	s.enlist = newEnlistment(cfg, self, s.dir, s.book, s.wire)
-	s.links = newPeerLinks(self.Id, s.enlist.clusterID, s.book, s.wire)
-	s.service = &service{
-		self: self, auth: cfg.Auth, rolesByName: cfg.RolesByName, exposed: cfg.exposed(), dataDir: cfg.DataDir, started: time.Now(),
-		limits: cfg.Limits, logger: cfg.Logger.Named("service"), book: s.book, forward: newForwarder(s.links),
-		wire: s.wire, identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
-		waiting:   s.enlist.waiting,
-		inFlight:  newGate("calls in flight", cfg.Limits.InFlight),
-		sessions:  newGate("session streams", cfg.Limits.Sessions),
-		watchers:  newGate("watchers", cfg.Limits.Watchers),
-		together:  newGate("watchers that go on together", cfg.Limits.Watchers),
-		shared:    newGate("streams of such watchers", cfg.Limits.Watchers),
-		exports:   newGate("exports", maxExports),
-		strangers: newGate("calls without a credential that it knows", maxStrangers),
-		paces:     newPaces(cfg.Limits.CallsPerSecond),
-		receipts:  newReceipts(), hooks: cfg.Hooks,
-		held: newHeldCalls(), heldGate: newGate("claims that wait", maxHeld),
-		leaving: make(chan struct{}), draining: make(chan struct{}), finished: make(chan struct{}),
-	}
-	if s.service.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.service.now); err != nil {
-		return err
-	}
-	if cfg.exposed() {
-		cfg.Logger.Warn("authentication is off and this node listens on the network: whoever reaches it may state any name",
-			"grpc", s.GRPCAddr(), "raft", self.RaftAddr)
-	}
-	s.grpcServer = grpc.NewServer(
-		grpc.MaxRecvMsgSize(maxMessageBytes), grpc.MaxSendMsgSize(maxMessageBytes), grpc.MaxHeaderListSize(maxHeaderBytes),
-		grpc.InTapHandle(s.service.atTheDoor), grpc.MaxConcurrentStreams(cfg.Limits.streams()),
-		grpc.Creds(s.wire.grpcPort()), grpc.ForceServerCodecV2(readyCodec{encoding.GetCodecV2("proto")}),
-		grpc.ChainUnaryInterceptor(s.service.recoverUnary, s.wire.admitUnary),
-		grpc.ChainStreamInterceptor(s.service.recoverStream, s.wire.admitStream, s.service.drainLibraryStreams),
-		grpc.ConnectionTimeout(handshakeTimeout), // even Stop waits for a silent connection, by default for two minutes
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minClientPing, PermitWithoutStream: true}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{
-			Time: serverPing, Timeout: peerPingWait, MaxConnectionAge: connAge, MaxConnectionAgeGrace: connAgeGrace,
-		}),
-	)
-	s.enlist.links, s.enlist.nodeByID = s.links, s.service.nodeByID
-	s.health = health.NewServer()
-	wirepb.RegisterBoardServer(s.grpcServer, boardFace{service: s.service})
-	wirepb.RegisterClusterServer(s.grpcServer, clusterFace{service: s.service})
-	wirepb.RegisterPeerServer(s.grpcServer, &peerFace{service: s.service, enlist: s.enlist})
-	healthpb.RegisterHealthServer(s.grpcServer, s.health)
-	reflection.Register(s.grpcServer)
-	return nil
+func (s *Server) serveHTTP() {
+	serve := s.http.open(s.ctx, s.httpListener, s.cfg.Gateway)
+	s.serving.Go(func() {
+		if err := serve(); !errors.Is(err, http.ErrServerClosed) {
+			s.portFailed("http-addr", err)
+		}
+	})
 }
 
 // showHealth answers probes from now on.
 func (s *Server) showHealth() {
 	if s.adminListener != nil {
-		s.stopAdmin = s.service.serveAdmin(s.adminListener)
+		s.stopAdmin = serveAdmin(s.adminListener, s.AdminHandler())
 	}
-	s.running.Go(func() { s.service.watchHealth(s.ctx, s.health) })
+	s.running.Go(func() { s.monitor.watchHealth(s.ctx, s.health) })
 	if s.wire.files != nil {
 		s.running.Go(func() { s.wire.keep(s.ctx) })
 	}
@@ -216,7 +154,7 @@ func (s *Server) serve() {
 // belong makes this node a member, if it is none yet, and keeps its relations with the
 // others until the server stops.
 func (s *Server) belong() error {
-	fresh := s.service.node.Load() == nil
+	fresh := s.member.node.Load() == nil
 	if fresh {
 		if err := s.enlist.run(s.ctx); err != nil {
 			return err
@@ -228,21 +166,36 @@ func (s *Server) belong() error {
 	if err := s.noteLateFounder(fresh); err != nil {
 		return err
 	}
-	n := s.service.node.Load()
+	n := s.member.node.Load()
 	s.running.Go(func() { s.enlist.followRecord(s.ctx, n) })
 	s.running.Go(func() { s.followLeader(n) })
-	s.running.Go(func() { s.service.receipts.run(s.ctx, s.service.proposeReceipts) })
+	s.running.Go(func() { s.service.runReceipts(s.ctx) })
 	if planted.Bug("M21") { // the bug: a leader's own timer, of which the log knows nothing
 		s.running.Go(func() { s.timeLeases(n) })
 	}
 	return s.enlist.keepAnnounced(s.ctx, n)
 }
 
+// noteLateFounder remembers that this node was told to found a cluster, but has joined one that
+// others founded. That is right for a replacement, and a mistake if it adds a voter.
+func (s *Server) noteLateFounder(justJoined bool) error {
+	_, founded, err := s.dir.Intent()
+	if err != nil || founded || s.cfg.BootstrapExpect == 0 {
+		return err
+	}
+	s.monitor.expectedVoters.Store(int64(s.cfg.BootstrapExpect))
+	if justJoined {
+		s.cfg.Logger.Warn("this node was started with --bootstrap-expect, but the cluster already exists: it has joined as a new member",
+			"hint", surplusHint(s.member.self.Name))
+	}
+	return nil
+}
+
 // followLeader ends what is out to a leader that is one no more (RAFT P33).
 func (s *Server) followLeader(n *node.Node) {
 	for {
 		changed := n.LeaderChanged()
-		s.service.forward.heard(n.Leader())
+		s.forward.heard(n.Leader())
 		select {
 		case <-changed:
 		case <-s.ctx.Done():
@@ -258,16 +211,8 @@ func (s *Server) openNode() error {
 	if err != nil {
 		return err
 	}
-	identity, self := s.dir.Identity(), s.service.self
-	s.book.learn(self) // a copy of this directory asks here whether we live
-	layer := newStreamLayer(streamLayerConfig{
-		id: self.Id, listener: s.raftListener, dial: s.wire.dialRaft, take: s.wire.takeRaft, book: s.book,
-		hello:  func() *wirepb.HelloRequest { return &wirepb.HelloRequest{ClusterId: identity.ClusterID, Node: self} },
-		admit:  s.enlist.admit(s.ctx, s.service.node.Load),
-		logger: s.cfg.Logger.Named("raft-port"), lost: s.service.lost,
-	})
-	s.service.layer = layer
-	tr := node.NewTransport(layer, s.cfg.Logger.Named("raft-net"))
+	identity, self := s.dir.Identity(), s.member.self
+	tr := node.NewTransport(s.enlist.openRaftPort(s.ctx, s.raftListener), s.cfg.Logger.Named("raft-net"))
 	intent, founder, err := s.enlist.founder()
 	if err == nil && founder {
 		err = node.Bootstrap(self.Id, stores, intent)
@@ -280,15 +225,15 @@ func (s *Server) openNode() error {
 		Version: s.cfg.Version, GRPCAddr: self.GrpcAddr, RaftAddr: self.RaftAddr,
 		Logger: s.cfg.Logger.Named("node"), Timing: s.cfg.Timing, Founders: intent.Nodes(),
 		SnapshotThreshold: s.cfg.SnapshotThreshold, TrailingLogs: s.cfg.TrailingLogs, SnapshotInterval: s.cfg.SnapshotInterval,
-		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.peerLevel, PeerReady: s.links.ready,
-		Peers: askPeers{s.links, s.service.orphan}, Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.held.served, Roles: s.cfg.Roles, Die: s.fail,
-		Applied: s.service.metrics.Applied, Stored: s.service.metrics.Stored, Progress: s.service.reading,
+		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.peerLevel, PeerReady: s.enlist.links.ready,
+		Peers: s.enlist.peers(), Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.served, Roles: s.cfg.Roles, Die: s.fail,
+		Applied: s.metrics.Applied, Stored: s.metrics.Stored, Progress: s.member.reading,
 	}, tr, stores)
 	if err != nil {
 		return err
 	}
-	s.service.node.Store(n)
-	s.running.Go(func() { s.service.bells.run(s.ctx, n) })
+	s.member.node.Store(n)
+	s.running.Go(func() { s.watches.run(s.ctx, n) })
 	return nil
 }
 
@@ -310,11 +255,19 @@ func (s *Server) AdminAddr() string {
 	return s.adminListener.Addr().String()
 }
 
+// HTTPAddr is where the node serves HTTP and MCP, or "" if it does not.
+func (s *Server) HTTPAddr() string {
+	if s.httpListener == nil {
+		return ""
+	}
+	return s.httpListener.Addr().String()
+}
+
 // NodeID is the id of this node, which is also its Raft address.
-func (s *Server) NodeID() string { return s.service.self.Id }
+func (s *Server) NodeID() string { return s.member.self.Id }
 
 // Ready answers nil when this node may be given calls, or why not.
-func (s *Server) Ready() error { return s.service.ready() }
+func (s *Server) Ready() error { return s.member.ready() }
 
 // Reload reads the certificate files now instead of within seconds. It says in the log what came of it.
 func (s *Server) Reload() {
@@ -324,7 +277,7 @@ func (s *Server) Reload() {
 }
 
 // Node is the Raft member below; nil until this node belongs to a cluster.
-func (s *Server) Node() *node.Node { return s.service.node.Load() }
+func (s *Server) Node() *node.Node { return s.member.node.Load() }
 
 // exposed says whether strangers can reach this node although nobody is authenticated.
 func (c *Config) exposed() bool {
@@ -338,3 +291,6 @@ func (c *Config) exposed() bool {
 	}
 	return false
 }
+
+// AdminHandler is what the admin port serves.
+func (s *Server) AdminHandler() http.Handler { return s.monitor.adminHandler(s.metrics.Handler()) }

@@ -2,11 +2,9 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,52 +13,37 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
 )
 
+// leaderLink carries a command to the leader, and returns its result and whom that node takes for the leader.
+type leaderLink interface {
+	forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader)
+}
+
 // service is the one service layer: (context, actor, typed request) to Result. Every face
 // (the session, the unary doubles, the HTTP gateway) is a thin adapter over it and adds
 // no rule of its own.
 type service struct {
-	self        *boardpb.Node
-	auth        string
-	rolesByName bool
-	exposed     bool // auth is off and an address is not loopback
-	dataDir     string
-	started     time.Time
-	limits      Limits
-	logger      hclog.Logger
-	book        *addressBook
-	forward     *forwarder
+	member   *localMember
+	forward  leaderLink
+	hooks    hookFuncs
+	metrics  *metrics.Metrics
+	logger   hclog.Logger
+	receipts *receipts
+	held     *heldCalls
 
-	wire     *wire // what the certificates say
-	identity func() (clusterID, clusterName string)
-	waiting  func() string             // what a fresh node waits for
-	node     atomic.Pointer[node.Node] // nil until this node belongs to a cluster
-	layer    *streamLayer              // below the node; set before it
+	inFlight, exports, heldGate *gate
+}
 
-	restoring atomic.Pointer[string] // how far a snapshot was read; nil: none is
-	bells     bells
-	tellings  tellings
-
-	inFlight, sessions, watchers, together, shared, exports *gate
-	strangers                                               *gate // calls whose credential this node does not know
-	paces                                                   *paces
-	looking                                                 looks
-	receipts                                                *receipts
-	hooks                                                   Hooks
-	metrics                                                 *metrics.Metrics
-	held                                                    *heldCalls
-	heldGate                                                *gate
-
-	leaving  chan struct{} // closed when this node is no longer ready: it will stop
-	draining chan struct{} // closed when nothing new is let in
-	finished chan struct{} // closed when the time for finishing is over
-
-	expectedVoters atomic.Int64 // see noteLateFounder
+// newService returns a service that admits calls through inFlight.
+func newService(local *localMember, forward leaderLink, hooks hookFuncs, inFlight *gate, m *metrics.Metrics, logger hclog.Logger) *service {
+	return &service{member: local, forward: forward, hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
+		inFlight: inFlight, exports: newGate("exports", maxExports), heldGate: newGate("claims that wait", maxHeld)}
 }
 
 // waitForLeader is the longest pause between two tries to find who leads.
@@ -98,7 +81,7 @@ func (s *service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 		s.receipts.flushLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
 	}
 	hooked := s.hooks.BeforeWrite != nil && board.Says(c)
-	if n := s.node.Load(); n == nil || !n.IsLeader() || hooked { // where it is proposed it is checked as well
+	if n := s.member.node.Load(); n == nil || !n.IsLeader() || hooked { // where it is proposed it is checked as well
 		if refused := fsm.Check(c); refused != nil {
 			return refused, nil
 		}
@@ -111,11 +94,14 @@ func (s *service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 
 // enter lets a call in while the server is open and not overrun.
 func (s *service) enter() *boardpb.Result {
-	if refused := s.notDraining(); refused != nil {
+	if refused := s.member.notDraining(); refused != nil {
 		return refused
 	}
 	return s.inFlight.enter()
 }
+
+// leave ends a call that enter let in.
+func (s *service) leave() { s.inFlight.leave() }
 
 // checkFromClient refuses what only a server may put into a command.
 func checkFromClient(c *boardpb.Command) *boardpb.Result {
@@ -130,6 +116,35 @@ func checkFromClient(c *boardpb.Command) *boardpb.Result {
 		return ofTheNodes()
 	}
 	return checkFromOutside(c, maxRequestBytes)
+}
+
+const maxAddedBytes = 2048 // by the first node: an actor of two names and some roles, and what hooks said
+
+// checkForwarded refuses what no node sends: a command without the actor that the first
+// node resolved, or with one that no credential can give, or larger than one that a client
+// may send and what a node adds. Receipts alone are a node's own.
+func checkForwarded(c *boardpb.Command) *boardpb.Result {
+	if r := checkFromOutside(c, maxRequestBytes+maxAddedBytes); r != nil {
+		return r
+	}
+	actor := c.GetActor()
+	if c.GetReceipts() != nil && actor.GetPrincipal() == board.SystemActor().Principal && actor.ActingFor == "" {
+		return nil // what another node showed its readers
+	}
+	if why := state.CheckName(actor.GetPrincipal()); why != "" && actor.GetPrincipal() != nodeOperator {
+		return badField("command.actor", "the forwarded command's principal "+why, "")
+	}
+	if actor.ActingFor != "" {
+		if why := state.CheckName(actor.ActingFor); why != "" {
+			return badField("command.actor", "whom the forwarded command's principal acts for: "+why, "")
+		}
+	}
+	for _, role := range actor.Roles {
+		if _, known := boardpb.Role_name[int32(role)]; !known || role == boardpb.Role_ROLE_UNSPECIFIED {
+			return badField("command.actor", fmt.Sprintf("the forwarded command's actor has role %d, which is none", role), "")
+		}
+	}
+	return nil
 }
 
 func ofTheNodes() *boardpb.Result {
@@ -194,11 +209,6 @@ func (s *service) proposeAgain(ctx context.Context, c *boardpb.Command, r *board
 	return r, leader
 }
 
-// wasNotDone tells a command that was certainly not proposed, and may be elsewhere or later.
-func wasNotDone(r *boardpb.Result) bool {
-	return r.Code == boardpb.Code_CODE_UNAVAILABLE && r.Proposed == boardpb.Proposed_PROPOSED_NO
-}
-
 // pauseAfter is how long a command that was not done rests before it is tried again: as
 // long as it takes to find a new leader, and longer when the answer asks for that, as a
 // leader does that has too much to do.
@@ -211,49 +221,20 @@ func pauseAfter(r *boardpb.Result) time.Duration {
 }
 
 func (s *service) proposeOnce(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil {
-		return s.noMember(), nil
+		return s.member.noMember(), nil
 	}
 	if n.IsLeader() {
 		return s.proposeHere(ctx, n, c), nil
 	}
 	leader, term := n.Leader()
-	if leader == "" || leader == s.self.Id {
+	if leader == "" || leader == s.member.self.Id {
 		return notDone("no leader is known: an election is under way, or this node cannot reach a majority",
 			"repeat it, also at another node"), nil
 	}
 	s.metrics.Forwarded()
 	return s.forward.forward(ctx, leader, term, c)
-}
-
-// reading notes how far a snapshot was read, for those who ask why this node is not ready.
-func (s *service) reading(doing string, percent int) {
-	if percent >= 100 {
-		s.restoring.Store(nil)
-		return
-	}
-	text := fmt.Sprintf(" (%s: %d %%)", doing, percent)
-	s.restoring.Store(&text)
-}
-
-func (s *service) progress() string {
-	if text := s.restoring.Load(); text != nil {
-		return *text
-	}
-	return ""
-}
-
-// noMember answers a call to a fresh node, with what it waits for.
-func (s *service) noMember() *boardpb.Result {
-	if cluster, _ := s.identity(); cluster != "" {
-		return notDone("this node is starting: it restores its state from disk"+s.progress(), "wait until it is ready, or ask another node")
-	}
-	message := "this node does not belong to a cluster yet"
-	if waits := s.waiting(); waits != "" {
-		message += ": " + waits
-	}
-	return notDone(message, "wait until it has joined, or ask another node")
 }
 
 func (s *service) proposeHere(ctx context.Context, n *node.Node, c *boardpb.Command) *boardpb.Result {
@@ -266,80 +247,12 @@ func (s *service) proposeHere(ctx context.Context, n *node.Node, c *boardpb.Comm
 	return r
 }
 
-// resultOf is the message for an error of the node below. Whatever is not known to be
-// definite is unknown.
-func resultOf(err error) *boardpb.Result {
-	var refused *node.Refused
-	if errors.As(err, &refused) {
-		return refused.Result
-	}
-	var known interface {
-		error
-		Result() *boardpb.Result
-	}
-	if errors.As(err, &known) {
-		r := known.Result()
-		if r.RetryAfterMs == 0 && r.Code == boardpb.Code_CODE_UNAVAILABLE {
-			r.RetryAfterMs = retryAfterMs
-		}
-		return r
-	}
-	return unknown(err.Error())
-}
-
-// pause waits, and says whether there is still time.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // applied wraps a Result, if it is not too large to send, with who answered and who leads.
 func (s *service) applied(r *boardpb.Result, leader *wirepb.Leader) *wirepb.ApplyResponse {
 	if leader == nil {
-		leader = s.leader()
+		leader = s.member.leader()
 	}
-	return &wirepb.ApplyResponse{Result: fitResult(r), Leader: leader, NodeId: s.self.Id}
-}
-
-// leader is the hint that every answer carries; nil when nobody is known to lead.
-func (s *service) leader() *wirepb.Leader {
-	n := s.node.Load()
-	if n == nil {
-		return nil
-	}
-	id, term := n.Leader()
-	if id == "" {
-		return nil
-	}
-	hint := &wirepb.Leader{NodeId: id, Term: term}
-	if known := s.nodeByID(id); known != nil {
-		hint.Name, hint.GrpcAddr = known.Name, known.GrpcAddr
-	}
-	return hint
-}
-
-// nodeByID answers what is known of a node: what it says of itself before what is recorded.
-func (s *service) nodeByID(id string) *boardpb.Node {
-	if id == s.self.Id {
-		return s.self
-	}
-	if known := s.book.node(id); known != nil {
-		return known
-	}
-	if n := s.node.Load(); n != nil {
-		for _, recorded := range n.View().Cluster().Nodes {
-			if recorded.Id == id {
-				return recorded
-			}
-		}
-	}
-	return nil
+	return &wirepb.ApplyResponse{Result: fitResult(r), Leader: leader, NodeId: s.member.self.Id}
 }
 
 // survives does what it is given, and answers for it if it panics.

@@ -22,17 +22,6 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// streamAge is when a session or a watch is asked to open anew. It is shorter than what
-// the connection is granted, so that no call is cut in the middle (ECOSYSTEM §3).
-const streamAge = 30 * time.Minute
-
-// The bounds of one message with several answers.
-const (
-	maxPacked      = 256
-	maxPackedBytes = 1 << 20
-	packedExtra    = 8 // tag and length of one
-)
-
 // session is one multiplexed stream: any number of calls at once, answered as they are
 // done. Its main loop is the only one that sends. What is ready at the same time goes in one
 // message, if the client can take that. Commands for this node's log are asks; any other call has
@@ -40,10 +29,10 @@ const (
 // holds no place at the node while it waits for a slow client. A client that does not read its answers is not read from
 // either.
 type session struct {
-	service *service
-	actor   *boardpb.Actor // resolved once, when the stream opened
-	stream  grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]
-	packs   bool // the client takes several answers in one message
+	*boardFace
+	actor  *boardpb.Actor // resolved once, when the stream opened
+	stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]
+	packs  bool // the client takes several answers in one message
 
 	asks    *asks
 	gets    []*ask      // reads that wait for the next fence
@@ -58,22 +47,22 @@ type session struct {
 // serveSession answers the calls of one stream until the client ends it, or the server
 // drains: then it says Goodbye, refuses what is new as not done, finishes what runs, and
 // ends when the client has closed its side or the time for finishing is over.
-func (s *service) serveSession(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
-	actor, refused := s.resolveActor(stream.Context())
+func (f *boardFace) serveSession(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
+	actor, refused := f.auth.resolveActor(stream.Context())
 	if refused == nil {
-		refused = s.sessions.enter()
+		refused = f.sessions.enter()
 	}
 	if refused != nil {
-		return statusOf(refused, s.leader())
+		return statusOf(refused, f.member.leader())
 	}
-	defer s.sessions.leave()
+	defer f.sessions.leave()
 
 	md, _ := metadata.FromIncomingContext(stream.Context())
-	s.logger.Debug("a session opened", "as", actor.Principal, "client", clip(strings.Join(md.Get(ClientHeader), " "), 128))
+	f.logger.Debug("a session opened", "as", actor.Principal, "client", clip(strings.Join(md.Get(ClientHeader), " "), 128))
 	ctx, cancel := context.WithCancel(stream.Context())
 	c := &session{
-		service: s, actor: actor, stream: stream, asks: newAsks(),
-		answers: make(chan *wirepb.SessionResponse, s.limits.InFlightPerSession),
+		boardFace: f, actor: actor, stream: stream, asks: newAsks(),
+		answers: make(chan *wirepb.SessionResponse, f.perSession),
 		calls:   map[uint64]context.CancelFunc{},
 		waiting: map[uint64]bool{},
 	}
@@ -105,7 +94,7 @@ func receiveSession(ctx context.Context, stream grpc.BidiStreamingServer[wirepb.
 func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionRequest, ended <-chan error) error {
 	age := time.NewTimer(streamAge)
 	defer age.Stop()
-	drain, over := c.service.draining, (<-chan struct{})(nil)
+	drain, over := c.member.draining, (<-chan struct{})(nil)
 	leaving, halfClosed := false, false
 	for !halfClosed || c.inFlight() > 0 {
 		var goodbye string
@@ -123,7 +112,7 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			}
 			halfClosed, ended = true, nil
 		case <-drain:
-			goodbye, drain, over = "this node is stopping", nil, c.service.finished
+			goodbye, drain, over = "this node is stopping", nil, c.member.finished
 		case <-age.C:
 			if leaving {
 				return nil // the client was told and did not go
@@ -138,7 +127,7 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 		if goodbye != "" && !leaving {
 			leaving = true
 			c.ready = append(c.ready, &wirepb.SessionResponse{Answer: &wirepb.SessionResponse_Goodbye{
-				Goodbye: &wirepb.Goodbye{Reason: goodbye, Leader: c.service.leader()},
+				Goodbye: &wirepb.Goodbye{Reason: goodbye, Leader: c.member.leader()},
 			}})
 		}
 		if err := c.flush(ctx); err != nil {
@@ -227,7 +216,7 @@ func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, l
 	for _, next := range request.More {
 		c.take(ctx, now, next, leaving)
 	}
-	if n := c.service.node.Load(); n != nil && len(c.asks.out) > 0 {
+	if n := c.member.node.Load(); n != nil && len(c.asks.out) > 0 {
 		n.Kick()
 	}
 }
@@ -270,7 +259,7 @@ func (c *session) handOver(ctx context.Context, answer *wirepb.SessionResponse) 
 }
 
 func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.Result {
-	running, limit := c.inFlight()-len(c.waiting), c.service.limits.InFlightPerSession
+	running, limit := c.inFlight()-len(c.waiting), c.perSession
 	if waitOf(request.GetApply().GetCommand()) > 0 {
 		running, limit = len(c.waiting), maxHeld
 	}
@@ -290,7 +279,7 @@ func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.
 		r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, retryAfterMs
 		return r
 	}
-	return c.service.paces.take(c.actor)
+	return c.paces.take(c.actor)
 }
 
 func (c *session) refusal(request *wirepb.SessionRequest, r *boardpb.Result) *wirepb.SessionResponse {
@@ -311,11 +300,11 @@ func (c *session) answer(ctx context.Context, request *wirepb.SessionRequest) (a
 	switch call := request.Call.(type) {
 	case *wirepb.SessionRequest_Apply:
 		applied := c.service.apply(ctx, c.actor, call.Apply)
-		c.service.metrics.Wrote(metrics.Session, call.Apply.GetCommand(), applied.Result, time.Since(began))
+		c.metrics.Wrote(metrics.Session, call.Apply.GetCommand(), applied.Result, time.Since(began))
 		return answerApplied(request.Id, applied)
 	case *wirepb.SessionRequest_Read:
 		read := c.service.read(ctx, c.actor, call.Read)
-		c.service.metrics.Read(metrics.Session, call.Read, read.Failure, time.Since(began))
+		c.metrics.Read(metrics.Session, call.Read, read.Failure, time.Since(began))
 		return &wirepb.SessionResponse{Id: request.Id, Answer: &wirepb.SessionResponse_Read{Read: read}}
 	}
 	return c.refusal(request, badField("call", "the request holds no call this server knows", "send apply or read"))

@@ -18,7 +18,7 @@ import (
 // anything but the log; false: it takes a goroutine. What it does and answers is what apply does.
 func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, cmd := c.service, request.GetApply().GetCommand()
-	n := s.node.Load()
+	n := c.member.node.Load()
 	if cmd == nil || n == nil || s.hooks.BeforeWrite != nil || s.hooks.AfterRead != nil ||
 		waitOf(cmd) > 0 || cmd.MayRunAsJob() || board.AboutFiles(cmd) {
 		return false
@@ -26,7 +26,7 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 	here := n.IsLeader()
 	leader, term := "", uint64(0)
 	if !here {
-		if leader, term = n.Leader(); leader == "" || leader == s.self.Id {
+		if leader, term = n.Leader(); leader == "" || leader == c.member.self.Id {
 			return false
 		}
 	}
@@ -37,7 +37,7 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 	defer func() {
 		if p := recover(); p != nil {
 			delete(c.asks.out, request.Id)
-			s.inFlight.leave()
+			s.leave()
 			c.ready = append(c.ready, c.refusal(request, s.panicked(p, debug.Stack())))
 		}
 	}()
@@ -51,42 +51,42 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 	a := &ask{id: request.Id, command: cmd, began: now, deadline: deadline}
 	switch {
 	case refused != nil:
-		s.inFlight.leave()
+		s.leave()
 		c.refuseAsk(request.Id, cmd, refused)
 	case here:
 		c.asks.begin(n, a)
 	default:
-		s.metrics.Forwarded()
-		c.asks.forward(s.forward, leader, term, a)
+		c.metrics.Forwarded()
+		c.asks.forward(c.forward, leader, term, a)
 	}
 	return true
 }
 
 func (c *session) refuseAsk(id uint64, cmd *boardpb.Command, r *boardpb.Result) {
-	c.service.metrics.Wrote(metrics.Session, cmd, r, 0)
+	c.metrics.Wrote(metrics.Session, cmd, r, 0)
 	c.ready = append(c.ready, answerApplied(id, c.service.applied(r, nil)))
 }
 
 // askGet lets a read of one key wait for the same fence as others of this stream; false: it takes
 // a goroutine. What it answers is what read does.
 func (c *session) askGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
-	s, query := c.service, request.GetRead()
-	if query.GetGet() == nil || query.Consistency > wirepb.Consistency_CONSISTENCY_LINEARIZABLE || s.hooks.AfterRead != nil ||
-		s.node.Load() == nil {
+	s, read := c.service, request.GetRead()
+	if read.GetGet() == nil || read.Consistency > wirepb.Consistency_CONSISTENCY_LINEARIZABLE || s.hooks.AfterRead != nil ||
+		c.member.node.Load() == nil {
 		return false
 	}
 	refused := s.enter()
 	if refused == nil {
-		if _, refused = checkRead(query); refused != nil {
-			s.inFlight.leave()
+		if _, refused = checkRead(read); refused != nil {
+			s.leave()
 		}
 	}
 	if refused != nil {
-		s.metrics.Read(metrics.Session, query, refused, 0)
+		c.metrics.Read(metrics.Session, read, refused, 0)
 		c.ready = append(c.ready, c.refusal(request, refused))
 		return true
 	}
-	a := &ask{asks: c.asks, id: request.Id, query: query, began: now, deadline: deadline}
+	a := &ask{asks: c.asks, id: request.Id, query: read, began: now, deadline: deadline}
 	c.asks.out[a.id] = a
 	c.asks.expect(deadline)
 	c.gets = append(c.gets, a)
@@ -106,8 +106,8 @@ func (c *session) readGets(ctx context.Context) {
 			c.asks.ring()
 		}()
 		s := c.service
-		view, refused := s.view(ctx, s.node.Load(), node.Consistency{Kind: node.Linearizable})
-		leader := s.leader()
+		view, refused := s.view(ctx, c.member.node.Load(), node.Consistency{Kind: node.Linearizable})
+		leader := c.member.leader()
 		c.asks.show(all, func(a *ask) (answer *wirepb.ReadResponse) {
 			defer func() {
 				if p := recover(); p != nil {
@@ -123,12 +123,12 @@ func (c *session) readGets(ctx context.Context) {
 }
 
 // readAsked is the answer to a read that waited.
-func (s *service) readAsked(a *ask) *wirepb.SessionResponse {
+func (c *session) readAsked(a *ask) *wirepb.SessionResponse {
 	answer := a.shown
 	if answer == nil {
 		r := resultOf(a.err)
 		r.Proposed = boardpb.Proposed_PROPOSED_NO
-		answer = s.failedRead(r)
+		answer = c.service.failedRead(r)
 	}
 	return &wirepb.SessionResponse{Id: a.id, Answer: &wirepb.SessionResponse_Read{Read: answer}}
 }
@@ -140,18 +140,18 @@ func (c *session) settle(ctx context.Context) {
 	if len(done) == 0 {
 		return
 	}
-	s, known, now := c.service, c.service.leader(), time.Now()
+	s, known, now := c.service, c.member.leader(), time.Now()
 	for _, a := range done {
 		leader, took := cmp.Or(a.leader, known), now.Sub(a.began)
 		if a.query != nil {
-			s.inFlight.leave()
-			answer := s.readAsked(a)
-			s.metrics.Read(metrics.Session, a.query, answer.GetRead().Failure, took)
+			s.leave()
+			answer := c.readAsked(a)
+			c.metrics.Read(metrics.Session, a.query, answer.GetRead().Failure, took)
 			c.ready = append(c.ready, answer)
 			continue
 		}
 		if a.committed() {
-			s.metrics.Committed(took)
+			c.metrics.Committed(took)
 		}
 		r := a.result
 		if a.err != nil {
@@ -161,10 +161,10 @@ func (c *session) settle(ctx context.Context) {
 			c.goOn(ctx, a, r, leader)
 			continue
 		}
-		s.inFlight.leave()
-		answer := &wirepb.ApplyResponse{Result: fitResult(r), Leader: leader, NodeId: s.self.Id}
+		s.leave()
+		answer := &wirepb.ApplyResponse{Result: fitResult(r), Leader: leader, NodeId: c.member.self.Id}
 		s.readResult(ctx, a.command, answer.Result)
-		s.metrics.Wrote(metrics.Session, a.command, answer.Result, took)
+		c.metrics.Wrote(metrics.Session, a.command, answer.Result, took)
 		c.ready = append(c.ready, answerApplied(a.id, answer))
 	}
 }
@@ -178,11 +178,11 @@ func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *w
 		var answer *wirepb.SessionResponse
 		func() {
 			defer c.recovered(&wirepb.SessionRequest{Id: a.id}, &answer)
-			defer s.inFlight.leave()
+			defer s.leave()
 			r, leader := s.proposeAgain(call, a.command, r, leader)
 			applied := s.applied(s.told(call, a.command, r), leader)
 			s.readResult(call, a.command, applied.Result)
-			s.metrics.Wrote(metrics.Session, a.command, applied.Result, time.Since(a.began))
+			c.metrics.Wrote(metrics.Session, a.command, applied.Result, time.Since(a.began))
 			answer = answerApplied(a.id, applied)
 		}()
 		c.handOver(ctx, answer)
@@ -193,6 +193,6 @@ func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *w
 func (c *session) leaveAsks() {
 	c.asks.end()
 	for range c.asks.out {
-		c.service.inFlight.leave()
+		c.service.leave()
 	}
 }

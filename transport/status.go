@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/status"
@@ -17,44 +18,29 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// statusTimeout bounds how long status waits for another node.
-const statusTimeout = time.Second
-
-// Status is the cluster as seen from here: the record, and every node's word on itself. A
-// node that does not answer in time is shown as unreachable; status itself never fails for
-// lack of a leader.
-func (f clusterFace) Status(ctx context.Context, request *wirepb.StatusRequest) (*wirepb.StatusResponse, error) {
-	actor, refused := f.service.resolveActor(ctx)
-	if refused != nil {
-		return nil, statusOf(refused, f.service.leader())
-	}
-	return f.service.status(ctx, actor, request.Local), nil
+// peerStates asks another node for its row of the status.
+type peerStates interface {
+	state(ctx context.Context, id string) (*wirepb.NodeState, error)
 }
 
-// Nodes is the list of members with their states.
-func (f clusterFace) Nodes(ctx context.Context, _ *wirepb.NodesRequest) (*wirepb.NodesResponse, error) {
-	actor, refused := f.service.resolveActor(ctx)
-	if refused != nil {
-		return nil, statusOf(refused, f.service.leader())
-	}
-	return &wirepb.NodesResponse{Nodes: f.service.status(ctx, actor, false).Nodes}, nil
+// monitor reports how this node and its cluster are.
+type monitor struct {
+	member  *localMember
+	links   peerStates
+	wire    *wire // what the certificates say
+	load    func() (sessions, watchers int64, refused uint64)
+	exposed bool // auth is off and an address is not loopback
+	dataDir string
+	started time.Time
+
+	looking        looks
+	expectedVoters atomic.Int64 // the --bootstrap-expect of a node that joined instead of founding
 }
 
-// Members is how clients keep up with the nodes: what this node's own state says, at once.
-func (f clusterFace) Members(ctx context.Context, _ *wirepb.MembersRequest) (*wirepb.MembersResponse, error) {
-	actor, refused := f.service.resolveActor(ctx)
-	if refused != nil {
-		return nil, statusOf(refused, f.service.leader())
-	}
-	answer := f.service.members()
-	answer.You = actor
-	return answer, nil
-}
-
-func (s *service) members() *wirepb.MembersResponse {
-	answer := &wirepb.MembersResponse{NodeId: s.self.Id, Leader: s.leader()}
-	answer.ClusterId, _ = s.identity()
-	n := s.node.Load()
+func (s *monitor) members() *wirepb.MembersResponse {
+	answer := &wirepb.MembersResponse{NodeId: s.member.self.Id, Leader: s.member.leader()}
+	answer.ClusterId, _ = s.member.identity()
+	n := s.member.node.Load()
 	if n == nil {
 		return answer
 	}
@@ -68,9 +54,9 @@ func (s *service) members() *wirepb.MembersResponse {
 	return answer
 }
 
-func (s *service) status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
-	answer := &wirepb.StatusResponse{NodeId: s.self.Id, Leader: s.leader(), Health: "no leader"}
-	answer.ClusterId, answer.ClusterName = s.identity()
+func (s *monitor) status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
+	answer := &wirepb.StatusResponse{NodeId: s.member.self.Id, Leader: s.member.leader(), Health: "no leader"}
+	answer.ClusterId, answer.ClusterName = s.member.identity()
 	if s.exposed {
 		answer.Warnings = append(answer.Warnings,
 			"authentication is off and this node listens on the network: whoever reaches it may state any name")
@@ -78,10 +64,10 @@ func (s *service) status(ctx context.Context, actor *boardpb.Actor, local bool) 
 	if warning := s.wire.warning(); warning != "" {
 		answer.Warnings = append(answer.Warnings, warning)
 	}
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil {
 		answer.Nodes = []*wirepb.NodeState{s.ownState()}
-		answer.Warnings = append(answer.Warnings, s.noMember().Message)
+		answer.Warnings = append(answer.Warnings, s.member.noMember().Message)
 		return answer
 	}
 	view := n.View()
@@ -107,7 +93,7 @@ func (s *service) status(ctx context.Context, actor *boardpb.Actor, local bool) 
 }
 
 // judge says how the cluster is, in words.
-func (s *service) judge(answer *wirepb.StatusResponse, voters int, local bool) {
+func (s *monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	answer.Voters = uint32(voters)
 	reachable, troubled := 0, 0
 	for _, n := range answer.Nodes {
@@ -132,14 +118,14 @@ func (s *service) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 }
 
 // askStates asks every member at once for its own state.
-func (s *service) askStates(ctx context.Context, ids []string) []*wirepb.NodeState {
-	if !slices.Contains(ids, s.self.Id) {
-		ids = append(ids, s.self.Id)
+func (s *monitor) askStates(ctx context.Context, ids []string) []*wirepb.NodeState {
+	if !slices.Contains(ids, s.member.self.Id) {
+		ids = append(ids, s.member.self.Id)
 	}
 	states := make([]*wirepb.NodeState, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
-		if id == s.self.Id {
+		if id == s.member.self.Id {
 			states[i] = s.ownState()
 			continue
 		}
@@ -150,11 +136,11 @@ func (s *service) askStates(ctx context.Context, ids []string) []*wirepb.NodeSta
 	return states
 }
 
-func (s *service) askState(ctx context.Context, id string) *wirepb.NodeState {
-	known := s.nodeByID(id)
+func (s *monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
+	known := s.member.nodeByID(id)
 	unreachable := &wirepb.NodeState{Id: id, Name: known.GetName(), RaftAddr: known.GetRaftAddr(), GrpcAddr: known.GetGrpcAddr(),
 		Version: known.GetVersion(), Role: "unreachable", LastContactMs: -1, OldestLogMs: -1, LastRestoreMs: -1}
-	state, err := s.forward.links.state(ctx, id)
+	state, err := s.links.state(ctx, id)
 	if err == nil {
 		return state
 	}
@@ -163,23 +149,24 @@ func (s *service) askState(ctx context.Context, id string) *wirepb.NodeState {
 }
 
 // ownState is this node's row.
-func (s *service) ownState() *wirepb.NodeState {
+func (s *monitor) ownState() *wirepb.NodeState {
+	sessions, watchers, refused := s.load()
 	state := &wirepb.NodeState{
-		Id: s.self.Id, Name: s.self.Name, RaftAddr: s.self.RaftAddr, GrpcAddr: s.self.GrpcAddr, Version: s.self.Version,
+		Id: s.member.self.Id, Name: s.member.self.Name, RaftAddr: s.member.self.RaftAddr, GrpcAddr: s.member.self.GrpcAddr, Version: s.member.self.Version,
 		Role: "follower", Suffrage: "none", LastContactMs: -1, OldestLogMs: -1, LastRestoreMs: -1,
 		UptimeMs:         time.Since(s.started).Milliseconds(),
-		Watchers:         uint64(s.watching()),
-		Sessions:         uint64(s.sessions.inside.Load()),
+		Watchers:         uint64(watchers),
+		Sessions:         uint64(sessions),
 		LogBytes:         dirBytes(filepath.Join(s.dataDir, "raft")),
 		DiskFreeBytes:    diskFree(s.dataDir),
-		AdmissionRefused: s.turnedAway(),
+		AdmissionRefused: refused,
 	}
-	if err := s.ready(); err != nil {
+	if err := s.member.ready(); err != nil {
 		state.Note = err.Error()
 	} else {
 		state.Ready = true
 	}
-	n := s.node.Load()
+	n := s.member.node.Load()
 	if n == nil {
 		return state
 	}

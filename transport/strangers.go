@@ -18,8 +18,8 @@ const maxStrangers = 64
 // reads the connection, so it asks this node's own state and never the leader: who has a credential that
 // is younger than that is a stranger for a moment, and passes like the others while there is room. gRPC
 // keeps the context of a call that is refused here until the deadline that its caller chose.
-func (s *service) atTheDoor(ctx context.Context, _ *tap.Info) (context.Context, error) {
-	if s.auth == AuthOff || certs.IsNode(ctx) || s.knows(ctx) {
+func (s *authenticator) atTheDoor(ctx context.Context, _ *tap.Info) (context.Context, error) {
+	if s.off || certs.IsNode(ctx) || s.knows(ctx) {
 		return ctx, nil
 	}
 	if refused := s.strangers.enter(); refused != nil {
@@ -40,9 +40,9 @@ func known(ctx context.Context) {
 	}
 }
 
-func (s *service) knows(ctx context.Context) bool {
+func (s *authenticator) knows(ctx context.Context) bool {
 	md, _ := metadata.FromIncomingContext(ctx)
 	token, refused := bearer(md)
-	cert, n := certs.Certificate(ctx), s.node.Load()
+	cert, n := certs.Certificate(ctx), s.member.node.Load()
 	return refused == nil && n != nil && (token != "" || cert != nil) && findCaller(n.View(), token, cert) != nil
 }

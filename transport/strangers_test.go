@@ -7,7 +7,7 @@ import (
 
 // A session may last half an hour, and its credential may have been younger than what its node had applied.
 func TestWhoIsKnownMeanwhileKeepsNoPlaceOfStrangers(t *testing.T) {
-	s := &service{auth: AuthToken, strangers: newGate("strangers", 1)}
+	s := &authenticator{member: &localMember{}, strangers: newGate("strangers", 1)}
 	first, err := s.atTheDoor(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -157,11 +157,3 @@ func threads(b *state.Board, q *wirepb.ThreadsQuery, answer *wirepb.ReadResponse
 	answer.Answer = &wirepb.ReadResponse_Threads{Threads: out}
 	return nil
 }
-
-// showingMessages are messages that were sent with what they say.
-func showingMessages(messages ...*boardpb.Message) (all []shown) {
-	for _, m := range messages {
-		all = append(all, shown{ref: state.MessageKey(m.Sequence), version: 1, author: m.Author.GetId()})
-	}
-	return all
-}

@@ -8,23 +8,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// noteLateFounder remembers that this node was told to found a cluster, but has joined one that
-// others founded. That is right for a replacement, and a mistake if it adds a voter.
-func (s *Server) noteLateFounder(justJoined bool) error {
-	_, founded, err := s.dir.Intent()
-	if err != nil || founded || s.cfg.BootstrapExpect == 0 {
-		return err
-	}
-	s.service.expectedVoters.Store(int64(s.cfg.BootstrapExpect))
-	if justJoined {
-		s.cfg.Logger.Warn("this node was started with --bootstrap-expect, but the cluster already exists: it has joined as a new member",
-			"hint", surplusHint(s.service.self.Name))
-	}
-	return nil
-}
-
 // surplusNote says that this node makes the cluster larger than its own --bootstrap-expect, or is empty.
-func (s *service) surplusNote(own node.Status) string {
+func (s *monitor) surplusNote(own node.Status) string {
 	expected := int(s.expectedVoters.Load())
 	if expected == 0 || own.Suffrage != "voter" || len(own.Voters) <= expected {
 		return ""

@@ -60,7 +60,8 @@ func (h *heldCalls) letGo(of claimOf, call *heldCall) {
 
 // served is told by the state machine of claims that are over; nil: any of them may be. It runs
 // where entries are applied, so it never waits.
-func (h *heldCalls) served(all []state.Served) {
+func (s *service) served(all []state.Served) {
+	h := s.held
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if all == nil {
@@ -119,7 +120,7 @@ func (s *service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 			request.Actor = nil
 		case <-ctx.Done():
 			return s.applied(r, leader)
-		case <-s.draining:
+		case <-s.member.draining:
 			return s.applied(r, leader)
 		}
 	}

@@ -16,7 +16,6 @@ import (
 
 const (
 	bookmarkEvery   = 30 * time.Second // on an idle stream; promised are 60 s
-	slowAfter       = 10 * time.Second // a reader that takes nothing for so long is cut off
 	watchEvents     = 256              // events of one message, more only within one rev
 	watchBytes      = 64 << 10         // of one message, more only within one rev
 	snapshotPinned  = 5 * time.Minute  // how long a snapshot may hold its View
@@ -24,12 +23,32 @@ const (
 	snapshotPerPage = 256
 )
 
+// watchService is what watches need of the service: fenced views, read receipts, and recovery from panics.
+type watchService interface {
+	view(context.Context, *node.Node, node.Consistency) (*state.View, *boardpb.Result)
+	readMessage(ctx context.Context, n *node.Node, board string, actor *boardpb.Actor, m *wirepb.WatchResponse)
+	survives(func() *boardpb.Result) *boardpb.Result
+}
+
+// hub serves all watches of one node.
+type hub struct {
+	member   *localMember
+	service  watchService
+	metrics  interface{ Dropped() }
+	watchers *gate // watches with a stream of their own
+	together *gate // watches on shared streams
+	shared   *gate // those streams
+
+	bells    bells
+	tellings tellings
+}
+
 // watch is one watcher: a cursor over the feed of a board, which is replicated state, so
 // it works on any node and needs nobody's leave. The feed is read at the pace of the stream, which
 // has a small buffer; a reader that takes nothing out of it for slowAfter is cut off
 // and told the rev to resume from.
 type watch struct {
-	service *service
+	hub     *hub
 	node    *node.Node
 	actor   *boardpb.Actor
 	request *wirepb.WatchRequest
@@ -75,9 +94,9 @@ func (o *outlet) put(ctx context.Context, m *sending) error {
 // serveWatch runs one watch until it is cancelled or cut off. send writes to the stream
 // and is called from one goroutine. The Result it answers says why the watch ended; its rev
 // is where to resume. Nil means the caller went away.
-func (s *service) serveWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest,
+func (s *hub) serveWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest,
 	send func(*sending) error) *boardpb.Result {
-	if refused := s.notDraining(); refused != nil {
+	if refused := s.member.notDraining(); refused != nil {
 		return refused
 	}
 	if refused := s.watchers.enter(); refused != nil {
@@ -103,7 +122,7 @@ func (s *service) serveWatch(ctx context.Context, actor *boardpb.Actor, request 
 	}
 }
 
-func (s *service) tooSlow(hint string) *boardpb.Result {
+func (s *hub) tooSlow(hint string) *boardpb.Result {
 	s.metrics.Dropped()
 	return refuse(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the reader took nothing for %v and its buffer is full", slowAfter), hint)
 }
@@ -111,10 +130,10 @@ func (s *service) tooSlow(hint string) *boardpb.Result {
 // feed does the work of a watch, and says why it ended: to the reader too, if it keeps up. Only who
 // does not wait for the stream can end it, so this is a goroutine of its own, and the call's sleeps.
 func (w *watch) feed(ctx context.Context, run func(context.Context) *boardpb.Result) (cut *boardpb.Result) {
-	switch cut = w.service.survives(func() *boardpb.Result { return run(ctx) }); {
+	switch cut = w.hub.service.survives(func() *boardpb.Result { return run(ctx) }); {
 	case cut == nil:
 	case cut.Code == boardpb.Code_CODE_SLOW_READER:
-		w.service.metrics.Dropped()
+		w.hub.metrics.Dropped()
 	default:
 		w.put(ctx, cutOf(cut))
 	}
@@ -122,10 +141,10 @@ func (w *watch) feed(ctx context.Context, run func(context.Context) *boardpb.Res
 }
 
 // openWatch checks a request and finds where it begins. The View is the one to begin with.
-func (s *service) openWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest) (*watch, *state.View, *boardpb.Result) {
-	n := s.node.Load()
+func (s *hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest) (*watch, *state.View, *boardpb.Result) {
+	n := s.member.node.Load()
 	if n == nil {
-		return nil, nil, s.noMember()
+		return nil, nil, s.member.noMember()
 	}
 	view := n.View()
 	likely := view.Board(request.Board)
@@ -142,7 +161,7 @@ func (s *service) openWatch(ctx context.Context, actor *boardpb.Actor, request *
 			view, refused = s.viewAhead(ctx, n, request, start.FromRev)
 		}
 	case *wirepb.WatchRequest_Snapshot, *wirepb.WatchRequest_Now:
-		view, refused = s.view(ctx, n, node.Consistency{Board: request.Board})
+		view, refused = s.service.view(ctx, n, node.Consistency{Board: request.Board})
 	default:
 		return nil, nil, badField("start", "a watch needs a start: from_rev, snapshot or now", "give one of them")
 	}
@@ -161,7 +180,7 @@ func (s *service) openWatch(ctx context.Context, actor *boardpb.Actor, request *
 		return nil, nil, refused
 	}
 	w := &watch{
-		service: s, node: n, actor: actor, request: request, name: request.Board, query: query, values: request.IncludeValues,
+		hub: s, node: n, actor: actor, request: request, name: request.Board, query: query, values: request.IncludeValues,
 		incarnation: b.Incarnation(), next: b.Rev() + 1,
 	}
 	if from, given := request.Start.(*wirepb.WatchRequest_FromRev); given {
@@ -191,10 +210,10 @@ func watchQuery(b *state.Board, request *wirepb.WatchRequest) (*board.EventQuery
 
 // viewAhead waits for a start above this node's head: a fence shows whether the cluster
 // has that rev, and by then this node has it too.
-func (s *service) viewAhead(ctx context.Context, n *node.Node, request *wirepb.WatchRequest, from uint64) (*state.View, *boardpb.Result) {
+func (s *hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.WatchRequest, from uint64) (*state.View, *boardpb.Result) {
 	ctx, cancel := context.WithTimeout(ctx, aheadWait)
 	defer cancel()
-	view, refused := s.view(ctx, n, node.Consistency{Board: request.Board})
+	view, refused := s.service.view(ctx, n, node.Consistency{Board: request.Board})
 	if refused != nil {
 		r := refuse(boardpb.Code_CODE_READ_TIMEOUT,
 			fmt.Sprintf("rev %d is not here yet, and the cluster could not be asked: %s", from, refused.Message),
@@ -217,7 +236,7 @@ func (s *service) viewAhead(ctx context.Context, n *node.Node, request *wirepb.W
 
 // run tells a watcher what is there, says that this is all, and goes on with what comes.
 func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
-	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.service.self.Id,
+	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.hub.member.self.Id,
 		Unmatched: w.query.Unmatched()}
 	if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Opened{Opened: opened}}); cut != nil {
 		return cut
@@ -239,8 +258,8 @@ func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 
 // follow tells a watcher what happens until something ends the watch. While it waits it holds no old state.
 func (w *watch) follow(ctx context.Context) *boardpb.Result {
-	bell := w.service.bells.enter(w.name, w.node.View())
-	defer w.service.bells.leave(w.name, bell)
+	bell := w.hub.bells.enter(w.name, w.node.View())
+	defer w.hub.bells.leave(w.name, bell)
 	idle, age := time.NewTimer(bookmarkEvery), time.NewTimer(streamAge)
 	defer idle.Stop()
 	defer age.Stop()
@@ -271,7 +290,7 @@ func (w *watch) follow(ctx context.Context) *boardpb.Result {
 			idle.Reset(bookmarkEvery)
 		case <-age.C:
 			return w.cut(boardpb.Code_CODE_UNAVAILABLE, "the watch is old; open it anew, so that load spreads")
-		case <-w.service.draining:
+		case <-w.hub.member.draining:
 			return w.cut(boardpb.Code_CODE_UNAVAILABLE, "this node is stopping")
 		case <-ctx.Done():
 			return nil
@@ -373,7 +392,7 @@ func (w *watch) page(b *state.Board) (page []*telling, next uint64, compacted *b
 		if w.values && hasValue(e) {
 			entry = b.EntryAt(e.Key, e.Version)
 		}
-		m := w.service.tellings.of(e, entry, w.values)
+		m := w.hub.tellings.of(e, entry, w.values)
 		page, last = append(page, m), e.Rev
 		bytes += m.bytes.Len()
 		return true
@@ -431,7 +450,7 @@ func (w *watch) hand(ctx context.Context, m *sending) *boardpb.Result {
 	}
 	w.cursor.Store(resumeAfter(m.WatchResponse, w.cursor.Load()))
 	if w.values {
-		w.service.readMessage(ctx, w, w.actor, m.WatchResponse)
+		w.hub.service.readMessage(ctx, w.node, w.name, w.actor, m.WatchResponse)
 	}
 	return nil
 }

@@ -20,9 +20,9 @@ import (
 // same: such watches are one, with several members, so an event is looked for once, encoded once and
 // sent once. A member that falls behind leaves, and comes back when it has caught up by a watch of its own.
 type watches struct {
-	service *service
-	actor   *boardpb.Actor
-	out     *outlet
+	hub   *hub
+	actor *boardpb.Actor
+	out   *outlet
 
 	mu     sync.Mutex
 	of     map[uint32]*crowd // by the client's number; nil: the stream is over
@@ -40,9 +40,9 @@ type crowd struct {
 
 // serveWatches takes in the watches of one stream until the client ends it. send is called by one
 // goroutine at a time. The Result says why it ended; nil means that the caller went away.
-func (s *service) serveWatches(ctx context.Context, actor *boardpb.Actor,
+func (s *hub) serveWatches(ctx context.Context, actor *boardpb.Actor,
 	receive func() (*wirepb.WatchesRequest, error), send func(*sending) error) *boardpb.Result {
-	if refused := s.notDraining(); refused != nil {
+	if refused := s.member.notDraining(); refused != nil {
 		return refused
 	}
 	if refused := s.shared.enter(); refused != nil {
@@ -51,13 +51,13 @@ func (s *service) serveWatches(ctx context.Context, actor *boardpb.Actor,
 	defer s.shared.leave()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	all := &watches{service: s, actor: actor, out: newOutlet(send), of: map[uint32]*crowd{}, crowds: map[string]*crowd{}}
+	all := &watches{hub: s, actor: actor, out: newOutlet(send), of: map[uint32]*crowd{}, crowds: map[string]*crowd{}}
 	defer all.over()
 	age := time.NewTimer(streamAge)
 	defer age.Stop()
 	ended := make(chan *boardpb.Result, 1)
 	go func() {
-		ended <- s.survives(func() *boardpb.Result { return all.receive(ctx, receive) })
+		ended <- s.service.survives(func() *boardpb.Result { return all.receive(ctx, receive) })
 	}()
 	select {
 	case why := <-ended:
@@ -66,8 +66,8 @@ func (s *service) serveWatches(ctx context.Context, actor *boardpb.Actor,
 		return s.tooSlow("go on behind what was told, and read faster")
 	case <-age.C:
 		return notDone("the stream is old", "open the watches anew, so that load spreads")
-	case <-s.draining:
-		return s.notDraining()
+	case <-s.member.draining:
+		return s.member.notDraining()
 	}
 }
 
@@ -106,13 +106,13 @@ func (a *watches) take(ctx context.Context, request *wirepb.WatchesRequest) *boa
 	if err != nil {
 		return badField("watch", err.Error(), "")
 	}
-	if refused := a.service.together.enter(); refused != nil {
+	if refused := a.hub.together.enter(); refused != nil {
 		return refused
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.of == nil {
-		a.service.together.leave()
+		a.hub.together.leave()
 		return nil
 	}
 	c := a.crowds[string(key)]
@@ -152,7 +152,7 @@ func (a *watches) drop(ids ...uint32) {
 			continue
 		}
 		delete(a.of, id)
-		a.service.together.leave()
+		a.hub.together.leave()
 		c.members = slices.DeleteFunc(c.members, func(m uint32) bool { return m == id })
 		c.coming = slices.DeleteFunc(c.coming, func(r *wirepb.WatchesRequest) bool { return r.Id == id })
 		if len(c.members)+len(c.coming) == 0 {
@@ -167,7 +167,7 @@ func (a *watches) over() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for range a.of {
-		a.service.together.leave()
+		a.hub.together.leave()
 	}
 	a.of = nil
 }
@@ -218,8 +218,8 @@ func (a *watches) next(ctx context.Context, c *crowd) (request *wirepb.WatchesRe
 		}
 		request = c.coming[0]
 		a.mu.Unlock()
-		refused := a.service.survives(func() (refused *boardpb.Result) {
-			w, _, refused = a.service.openWatch(ctx, a.actor, request.Watch)
+		refused := a.hub.service.survives(func() (refused *boardpb.Result) {
+			w, _, refused = a.hub.openWatch(ctx, a.actor, request.Watch)
 			return refused
 		})
 		if refused == nil {

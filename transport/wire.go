@@ -1,21 +1,23 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
+	"net/url"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
 	"raftboard/transport/certs"
@@ -27,6 +29,10 @@ const (
 	expiryNotice = 14 * 24 * time.Hour
 	expirySaid   = 24 * time.Hour // how often that stands in the log
 	troubleSaid  = 5 * time.Second
+
+	peerPing     = 20 * time.Second // of an idle link; servers allow one every 10 s
+	peerPingWait = 10 * time.Second
+	peerDialWait = 2 * time.Second
 )
 
 // wire is how connections of this node are made and taken: over the network, and with TLS if the
@@ -39,24 +45,12 @@ type wire struct {
 	expiring rate.Sometimes
 }
 
-// openWire reads the certificates, if there are to be any.
-func openWire(cfg *Config) (*wire, error) {
-	w := &wire{dial: cfg.Network.Dial, logger: cfg.Logger.Named("tls"),
+// newWire warns at once if the certificate ends soon. Without files, connections are plaintext.
+func newWire(dial func(context.Context, string) (net.Conn, error), files *certs.Files, logger hclog.Logger) *wire {
+	w := &wire{dial: dial, files: files, logger: logger.Named("tls"),
 		troubles: rate.Sometimes{First: 3, Interval: troubleSaid}, expiring: rate.Sometimes{First: 1, Interval: expirySaid}}
-	if cfg.TLS == (certs.Paths{}) {
-		return w, nil
-	}
-	var err error
-	if w.files, err = certs.OpenNode(cfg.TLS); errors.Is(err, fs.ErrPermission) {
-		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
-			Hint: fmt.Sprintf("the node's user must be able to read the files and enter their directory; run as root: chown %d %q %q %q",
-				os.Geteuid(), cfg.TLS.Cert, cfg.TLS.Key, cfg.TLS.CA)}
-	} else if err != nil {
-		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
-			Hint: "raftboard cert show FILE says what a certificate is good for, raftboard cert issue makes one"}
-	}
 	w.reloaded(false, nil)
-	return w, nil
+	return w
 }
 
 // named warns where others are told to dial a host that the certificate does not have.
@@ -134,6 +128,26 @@ func (w *wire) toPeer(addr string) credentials.TransportCredentials {
 	return certs.Client(config, func(err error) { w.trouble("cannot speak to another node", addr, err) })
 }
 
+// peer makes a connection that connects by itself and tries again soon. With TLS the node there must
+// have a certificate for the host in addr.
+func (w *wire) peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
+		grpc.WithTransportCredentials(w.toPeer(addr)),
+		grpc.WithContextDialer(w.dial),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxCallSendMsgSize(maxMessageBytes)),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{
+			Time: peerPing, Timeout: peerPingWait, PermitWithoutStream: true,
+		}),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff: backoff.Config{
+				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
+			},
+			MinConnectTimeout: peerDialWait,
+		}),
+		grpc.WithDisableServiceConfig(),
+	)...)
+}
+
 // dialRaft connects to the Raft port of another node.
 func (w *wire) dialRaft(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := w.dial(ctx, addr)
@@ -201,4 +215,35 @@ func (w *wire) admitStream(server any, stream grpc.ServerStream, call *grpc.Stre
 		return err
 	}
 	return next(server, stream)
+}
+
+// advertised is the address that others are told to dial. A name stays a name: it may resolve differently on other
+// machines, and differently tomorrow.
+func (w *wire) advertised(configured, listenAddr string, listener net.Listener) string {
+	host, port, _ := net.SplitHostPort(cmp.Or(configured, listenAddr))
+	boundHost, boundPort, _ := net.SplitHostPort(listener.Addr().String())
+	onlyIPCertified := w.files != nil && w.files.Names(host) != nil && w.files.Names(boundHost) == nil
+	if configured == "" && (wildcard(listenAddr) || onlyIPCertified) {
+		host = boundHost
+	}
+	if configured == "" || port == "0" {
+		port = boundPort
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// wildcard reports whether an address stands for all interfaces. Whoever dials it reaches their own machine.
+func wildcard(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	return err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
+}
+
+// loopback says whether only this machine reaches the host. A name is resolved nowhere:
+// only "localhost" is believed.
+func loopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
+	ip := net.ParseIP(host)
+	return ip != nil && ip.IsLoopback()
 }

@@ -1,0 +1,63 @@
+package transport
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for
+// each call and before the call goes anywhere else, so every node needs the same ones. Nil is none,
+// and costs nothing. A hook must return when its context ends, after one second, and may run many
+// times at once. What it is given it must not change.
+type Hooks struct {
+	// BeforeWrite is asked about every command that stores or deletes what its author says, before it
+	// is proposed. It answers why the command must not be done, in words for its author, or "". An
+	// error, or no answer in time, rejects it as well, and so is a txn that edits a part of a file.
+	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
+	// AfterRead is told of everything that shows a caller what the board holds, but for an operator's
+	// export, and decides nothing.
+	AfterRead func(context.Context, *Exchange) error
+}
+
+// Exchange is what one caller says to a board, or is shown of it.
+type Exchange struct {
+	Board     string
+	Actor     *boardpb.Actor
+	Loop      string
+	CallID    string
+	Operation string        // as the protocol names it: set, file_append; get, watch
+	Message   proto.Message // the operation; or the answer, exactly as it is sent
+	Texts     []Text
+}
+
+// Text is one text of an Exchange, in plain: a JSON string as the text in it, other JSON without
+// needless escapes, so that a word cannot hide in \u0068. Of a write that changes a part of a file
+// the one At "file" is all that the file would then hold: who looks at what each call brings alone
+// misses a word that two calls put together.
+type Text struct {
+	At   string `json:"at"` // the field: "value", "ops/0/set/key"
+	Text string `json:"text"`
+}
+
+// forService adapts the hooks to the service, which cannot import the public types.
+func (h Hooks) forService() (out hookFuncs) {
+	if h.BeforeWrite != nil {
+		out.BeforeWrite = func(ctx context.Context, e *hookExchange) (string, error) { return h.BeforeWrite(ctx, exchangeOf(e)) }
+	}
+	if h.AfterRead != nil {
+		out.AfterRead = func(ctx context.Context, e *hookExchange) error { return h.AfterRead(ctx, exchangeOf(e)) }
+	}
+	return out
+}
+
+func exchangeOf(e *hookExchange) *Exchange {
+	texts := slices.Grow([]Text(nil), len(e.Texts))
+	for _, text := range e.Texts {
+		texts = append(texts, Text(text))
+	}
+	return &Exchange{Board: e.Board, Actor: e.Actor, Loop: e.Loop, CallID: e.CallID, Operation: e.Operation, Message: e.Message, Texts: texts}
+}
