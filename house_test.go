@@ -108,6 +108,21 @@ func mayImport() map[string][]string {
 		"deploy":           {},
 		"internal":         {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
+		// Parts of one layer reach each other only through interfaces that package transport connects.
+		"transport/internal":          {}, // a new part needs a row
+		"transport/internal/refusal":  serverParts(),
+		"transport/internal/limits":   serverParts(),
+		"transport/internal/member":   serverParts(),
+		"transport/internal/wire":     serverParts(),
+		"transport/internal/query":    serverParts(),
+		"transport/internal/auth":     serverParts("member"),
+		"transport/internal/monitor":  serverParts("member", "wire", "query"),
+		"transport/internal/peer":     serverParts("member", "wire", "auth"),
+		"transport/internal/watch":    serverParts("member", "query"),
+		"transport/internal/service":  serverParts("member", "auth", "query"),
+		"transport/internal/httpport": serverParts("member", "wire", "auth", "service", "watch"),
+		"transport/internal/grpcapi":  serverParts("member", "wire", "auth", "query", "service", "watch", "peer"),
+
 		"internal/gateway/gatewaytest": {"client", "transport"},
 
 		"client/examples":     {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
@@ -118,6 +133,15 @@ func mayImport() map[string][]string {
 // plants is the leaf package that even the state machine may import: it is empty
 // without the build tag "faults", which a test of its own proves on the release binary.
 const plants = "internal/planted"
+
+// serverParts lists what every package of transport/internal may import, and the named ones besides.
+func serverParts(names ...string) []string {
+	allowed := []string{"fsm", "node", "transport/pb", "transport/certs", "transport/metrics"}
+	for _, name := range append(names, "refusal", "limits") {
+		allowed = append(allowed, "transport/internal/"+name)
+	}
+	return allowed
+}
 
 func TestImportsGoOneWay(t *testing.T) {
 	rules := mayImport()
@@ -145,7 +169,7 @@ func TestImportsGoOneWay(t *testing.T) {
 			if within(inner, "internal") && !within(s.dir, "fsm", "node") {
 				continue // fsm and node must not reach the clock or gRPC through shared code
 			}
-			if parent, _, private := strings.Cut(inner, "/internal/"); private && within(s.dir, parent) {
+			if parent, _, private := strings.Cut(inner, "/internal/"); private && within(s.dir, parent) && !within(s.dir, "transport/internal") {
 				continue
 			}
 			if ours && !within(inner, append(rules[room], room)...) {
@@ -285,7 +309,7 @@ func isSentinel(e ast.Expr) bool {
 func TestNobodyResetsTheBackoffOfAConnection(t *testing.T) {
 	for _, s := range sources(t) {
 		if !s.test && strings.Contains(s.text, ".ResetConnectBackoff(") {
-			t.Errorf("%s: ResetConnectBackoff reads a map without its lock; replace the connection, as peerLinks.again does", s.path)
+			t.Errorf("%s: ResetConnectBackoff reads a map without its lock; replace the connection, as peer.Links.again does", s.path)
 		}
 	}
 }

@@ -9,9 +9,10 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/transport/internal/auth"
 )
 
-var withoutAuth = &authenticator{off: true}
+var withoutAuth = &auth.Authenticator{Off: true}
 
 func incoming(names ...string) context.Context {
 	md := metadata.MD{}
@@ -21,7 +22,7 @@ func incoming(names ...string) context.Context {
 
 func TestAStatedNameHoldsToTheGrammarAndToTheReservedNames(t *testing.T) {
 	for _, good := range []string{"a", "worker-1", "x_y-z", "w" + strings.Repeat("9", 47), "swarm2", "role"} {
-		actor, refused := withoutAuth.resolveActor(incoming(good))
+		actor, refused := withoutAuth.ResolveActor(incoming(good))
 		if refused != nil || actor.Principal != good {
 			t.Errorf("%q: got %v, %v", good, actor, refused)
 		}
@@ -31,7 +32,7 @@ func TestAStatedNameHoldsToTheGrammarAndToTheReservedNames(t *testing.T) {
 	}
 	for _, bad := range []string{"", "A", "1a", "-a", "a b", "a/b", "a\u00e4", "a\x00", "w" + strings.Repeat("9", 48),
 		"all", "swarm", "system", "anonymous", "operator", "role:worker", "role:"} {
-		actor, refused := withoutAuth.resolveActor(incoming(bad))
+		actor, refused := withoutAuth.ResolveActor(incoming(bad))
 		if refused.GetCode() != boardpb.Code_CODE_BAD_REQUEST || refused.Hint == "" || actor != nil {
 			t.Errorf("%q: got %v, %v", bad, actor, refused)
 		}
@@ -39,16 +40,16 @@ func TestAStatedNameHoldsToTheGrammarAndToTheReservedNames(t *testing.T) {
 }
 
 func TestACallWithoutANameOrWithTwoIsRefused(t *testing.T) {
-	if _, r := withoutAuth.resolveActor(incoming()); r.GetCode() != boardpb.Code_CODE_UNAUTHENTICATED {
+	if _, r := withoutAuth.ResolveActor(incoming()); r.GetCode() != boardpb.Code_CODE_UNAUTHENTICATED {
 		t.Errorf("without a name: %v", r)
 	}
-	if _, r := withoutAuth.resolveActor(incoming("a", "b")); r.GetCode() != boardpb.Code_CODE_BAD_REQUEST {
+	if _, r := withoutAuth.ResolveActor(incoming("a", "b")); r.GetCode() != boardpb.Code_CODE_BAD_REQUEST {
 		t.Errorf("with two: %v", r)
 	}
 }
 
 func TestAuthOffGrantsEveryRole(t *testing.T) {
-	actor, _ := withoutAuth.resolveActor(incoming("a"))
+	actor, _ := withoutAuth.ResolveActor(incoming("a"))
 	for number := range boardpb.Role_name {
 		if role := boardpb.Role(number); role != boardpb.Role_ROLE_UNSPECIFIED && !state.HasRole(actor, role) {
 			t.Errorf("%v is not granted", role)

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"raftboard/transport/internal/wire"
 )
 
 const advertiseHint = "give the name or address by which the other nodes reach this one: --advertise n1.example.net"
@@ -18,7 +20,7 @@ func (c *Config) validateAdvertised() error {
 		case a.told != "" && !dialable(a.told):
 			return &ConfigError{Setting: "advertise", Problem: fmt.Sprintf("other nodes cannot dial %q", a.told),
 				Hint: fmt.Sprintf("%s, or with a port: --advertise-%s HOST:PORT", advertiseHint, a.port)}
-		case a.told == "" && wildcard(a.listen) && len(c.Join) > 0:
+		case a.told == "" && wire.Wildcard(a.listen) && len(c.Join) > 0:
 			return &ConfigError{Setting: a.port + "-addr", Problem: a.listen + " stands for all interfaces, so it needs --advertise", Hint: advertiseHint}
 		}
 	}
@@ -28,14 +30,14 @@ func (c *Config) validateAdvertised() error {
 func dialable(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	_, notIP := netip.ParseAddr(host)
-	return err == nil && port != "" && !wildcard(addr) && (notIP == nil || !strings.ContainsAny(host, ":/, "))
+	return err == nil && port != "" && !wire.Wildcard(addr) && (notIP == nil || !strings.ContainsAny(host, ":/, "))
 }
 
 // warnOfLocalRaftPort catches a forgotten --raft-addr, with which nodes found a cluster and never elect a leader.
 func (c *Config) warnOfLocalRaftPort() {
 	grpcHost, _, _ := net.SplitHostPort(c.GRPCAddr)
 	raftHost, port, _ := net.SplitHostPort(c.RaftAddr)
-	if len(c.Join) > 0 && !loopback(grpcHost) && loopback(raftHost) {
+	if len(c.Join) > 0 && !wire.Loopback(grpcHost) && wire.Loopback(raftHost) {
 		c.Logger.Warn("nodes on other machines cannot reach the Raft port, because it is on loopback", "hint", "--raft-addr "+net.JoinHostPort(grpcHost, port))
 	}
 }

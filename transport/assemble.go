@@ -12,6 +12,15 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node"
+	"raftboard/transport/internal/auth"
+	"raftboard/transport/internal/grpcapi"
+	"raftboard/transport/internal/httpport"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/monitor"
+	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/internal/watch"
 	"raftboard/transport/metrics"
 	wirepb "raftboard/transport/pb"
 )
@@ -21,63 +30,63 @@ func (s *Server) assembleMember() {
 	cfg, identity := &s.cfg, s.dir.Identity()
 	self := &boardpb.Node{
 		Id: identity.NodeID, Name: identity.NodeName, Version: cfg.Version, MaxLevel: cmp.Or(cfg.MaxFeatureLevel, fsm.MaxLevel),
-		GrpcAddr: s.wire.advertised(cfg.AdvertiseGRPC, cfg.GRPCAddr, s.grpcListener),
-		RaftAddr: s.wire.advertised(cfg.AdvertiseRaft, cfg.RaftAddr, s.raftListener),
+		GrpcAddr: s.wire.Advertised(cfg.AdvertiseGRPC, cfg.GRPCAddr, s.grpcListener),
+		RaftAddr: s.wire.Advertised(cfg.AdvertiseRaft, cfg.RaftAddr, s.raftListener),
 	}
 	cfg.warnOfLocalRaftPort()
-	s.wire.named(self.GrpcAddr, self.RaftAddr)
-	book := openAddressBook(filepath.Join(cfg.DataDir, node.AddressBookFile), cfg.Logger.Named("addresses"))
-	s.member = &localMember{self: self, book: book,
-		identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
-		leaving:  make(chan struct{}), draining: make(chan struct{}), finished: make(chan struct{})}
-	s.enlist = newEnlistment(joinConfig{Join: cfg.Join, BootstrapExpect: cfg.BootstrapExpect, Nonvoter: cfg.Nonvoter,
+	s.wire.Named(self.GrpcAddr, self.RaftAddr)
+	book := peer.OpenAddressBook(filepath.Join(cfg.DataDir, node.AddressBookFile), cfg.Logger.Named("addresses"))
+	s.member = &member.Local{Self: self, Book: book,
+		Identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
+		Leaving:  make(chan struct{}), Draining: make(chan struct{}), Finished: make(chan struct{})}
+	s.enlist = peer.NewEnlistment(peer.Config{Join: cfg.Join, BootstrapExpect: cfg.BootstrapExpect, Nonvoter: cfg.Nonvoter,
 		ClusterName: cfg.ClusterName, Timing: cfg.Timing, Logger: cfg.Logger}, s.member, s.dir, book, s.wire)
-	s.member.waiting = s.enlist.waiting
-	s.forward = newForwarder(s.enlist.links)
+	s.member.Waiting = s.enlist.Waiting
+	s.forward = peer.NewForwarder(s.enlist.Links)
 }
 
 // assembleAPI makes the parts that answer calls.
 func (s *Server) assembleAPI() (err error) {
 	cfg, logger := &s.cfg, s.cfg.Logger.Named("service")
-	inFlight := newGate("calls in flight", cfg.Limits.InFlight)
-	sessions := newGate("session streams", cfg.Limits.Sessions)
-	watchers := newGate("watchers", cfg.Limits.Watchers)
-	together := newGate("watchers that go on together", cfg.Limits.Watchers)
-	shared := newGate("streams of such watchers", cfg.Limits.Watchers)
-	paces := newPaces(cfg.Limits.CallsPerSecond)
+	inFlight := limits.NewGate("calls in flight", cfg.Limits.InFlight)
+	sessions := limits.NewGate("session streams", cfg.Limits.Sessions)
+	watchers := limits.NewGate("watchers", cfg.Limits.Watchers)
+	together := limits.NewGate("watchers that go on together", cfg.Limits.Watchers)
+	shared := limits.NewGate("streams of such watchers", cfg.Limits.Watchers)
+	paces := limits.NewPaces(cfg.Limits.CallsPerSecond)
 	load := func() (_, _ int64, refused uint64) {
-		for _, g := range []*gate{watchers, together, shared, sessions, inFlight} {
-			refused += g.refused.Load()
+		for _, g := range []*limits.Gate{watchers, together, shared, sessions, inFlight} {
+			refused += g.Refused.Load()
 		}
-		return sessions.inside.Load(), watchers.inside.Load() + together.inside.Load(), refused
+		return sessions.Inside.Load(), watchers.Inside.Load() + together.Inside.Load(), refused
 	}
-	s.monitor = &monitor{member: s.member, links: s.enlist.links, wire: s.wire, load: load,
-		exposed: cfg.exposed(), dataDir: cfg.DataDir, started: time.Now()}
-	if s.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.monitor.now); err != nil {
+	s.monitor = &monitor.Monitor{Member: s.member, Links: s.enlist.Links, Wire: s.wire, Load: load,
+		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Started: time.Now()}
+	if s.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.monitor.Now); err != nil {
 		return err
 	}
 	if cfg.exposed() {
 		cfg.Logger.Warn("authentication is off and this node listens on the network: whoever reaches it may state any name",
-			"grpc", s.GRPCAddr(), "raft", s.member.self.RaftAddr)
+			"grpc", s.GRPCAddr(), "raft", s.member.Self.RaftAddr)
 	}
 
-	callers := &authenticator{off: cfg.Auth == AuthOff, rolesByName: cfg.RolesByName, member: s.member, metrics: s.metrics,
-		strangers: newGate("calls without a credential that it knows", maxStrangers)}
-	s.service = newService(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
-	s.watches = &hub{member: s.member, service: s.service, metrics: s.metrics, watchers: watchers, together: together, shared: shared}
-	cluster := &clusterFace{member: s.member, auth: callers, service: s.service, monitor: s.monitor, links: s.enlist.links, logger: logger}
+	callers := &auth.Authenticator{Off: cfg.Auth == AuthOff, RolesByName: cfg.RolesByName, Member: s.member, Metrics: s.metrics,
+		Strangers: limits.NewGate("calls without a credential that it knows", auth.MaxStrangers)}
+	s.service = service.New(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
+	s.watches = &watch.Hub{Member: s.member, Service: s.service, Metrics: s.metrics, Watchers: watchers, Together: together, Shared: shared}
+	cluster := &grpcapi.ClusterFace{Member: s.member, Auth: callers, Service: s.service, Monitor: s.monitor, Links: s.enlist.Links, Logger: logger}
 
-	s.grpcServer, s.health = newGRPCServer(s.wire, s.member, callers, s.service, cfg.Limits.streams()), health.NewServer()
-	wirepb.RegisterBoardServer(s.grpcServer, &boardFace{member: s.member, auth: callers, service: s.service, hub: s.watches,
-		forward: s.forward, paces: paces, sessions: sessions, perSession: cfg.Limits.InFlightPerSession, metrics: s.metrics, logger: logger})
+	s.grpcServer, s.health = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams()), health.NewServer()
+	wirepb.RegisterBoardServer(s.grpcServer, &grpcapi.BoardFace{Member: s.member, Auth: callers, Service: s.service, Hub: s.watches,
+		Forward: s.forward, Paces: paces, Sessions: sessions, PerSession: cfg.Limits.InFlightPerSession, Metrics: s.metrics, Logger: logger})
 	wirepb.RegisterClusterServer(s.grpcServer, cluster)
-	wirepb.RegisterPeerServer(s.grpcServer, &peerFace{peerHandler: s.enlist.handler(), member: s.member, service: s.service,
-		monitor: s.monitor, metrics: s.metrics})
+	wirepb.RegisterPeerServer(s.grpcServer, &grpcapi.PeerFace{Handler: s.enlist.Handler(), Member: s.member, Service: s.service,
+		Monitor: s.monitor, Metrics: s.metrics})
 	healthpb.RegisterHealthServer(s.grpcServer, s.health)
 	reflection.Register(s.grpcServer)
 	if s.httpListener != nil {
-		s.http = &httpPort{member: s.member, auth: callers, service: s.service, watches: s.watches, cluster: cluster,
-			paces: paces, wire: s.wire, metrics: s.metrics, logger: cfg.Logger, hosts: cfg.httpHosts()}
+		s.http = &httpport.Port{Member: s.member, Auth: callers, Service: s.service, Watches: s.watches, Cluster: cluster,
+			Paces: paces, Wire: s.wire, Metrics: s.metrics, Logger: cfg.Logger, Hosts: cfg.httpHosts()}
 	}
 	return nil
 }

@@ -15,6 +15,8 @@ import (
 	"raftboard/internal/inprocess"
 	"raftboard/node"
 	"raftboard/transport/certs"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/internal/wire"
 )
 
 // The ways to authenticate callers.
@@ -223,7 +225,7 @@ func (c *Config) validateAddresses() error {
 		if err != nil {
 			return &ConfigError{Setting: a.setting, Problem: fmt.Sprintf("%q is not host:port", a.addr), Hint: "for example 127.0.0.1:8970"}
 		}
-		if c.Auth == AuthOff && !c.UnsafeNoAuthOnNetwork && !loopback(host) {
+		if c.Auth == AuthOff && !c.UnsafeNoAuthOnNetwork && !wire.Loopback(host) {
 			return &ConfigError{Setting: a.setting,
 				Problem: fmt.Sprintf("%s is not a loopback address, and with --auth off everybody who reaches it may state any name", a.addr),
 				Hint:    "listen on 127.0.0.1, or accept that with --unsafe-no-auth-on-network"}
@@ -268,5 +270,5 @@ func (l Limits) Validate() error {
 // streams is how many calls one connection may have open. Beyond it a client waits without a word, so it
 // lies above the limits that answer with one.
 func (l Limits) streams() uint32 {
-	return uint32(min(l.InFlight+l.Sessions+2*l.Watchers+maxExports+maxHeld+1, math.MaxUint32))
+	return uint32(min(l.InFlight+l.Sessions+2*l.Watchers+service.MaxExports+service.MaxHeld+1, math.MaxUint32))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftboard/node"
+	"raftboard/transport/internal/limits"
 )
 
 // The times of a graceful stop (ECOSYSTEM §6.1).
@@ -45,7 +46,7 @@ func (s *Server) Wait() error {
 		return s.endErr
 	case err := <-s.failure:
 		finish := time.Duration(0)
-		if n := s.member.node.Load(); n != nil && n.Removed(s.member.self.Id) {
+		if n := s.member.Node.Load(); n != nil && n.Removed(s.member.Self.Id) {
 			finish = removedFinish // its data is sound, and one of the calls may be the removal itself
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), finish)
@@ -66,10 +67,10 @@ func (s *Server) fail(err error) {
 }
 
 func (s *Server) drain(ctx context.Context) {
-	close(s.member.leaving)
-	n := s.member.node.Load()
+	close(s.member.Leaving)
+	n := s.member.Node.Load()
 	if s.cfg.DrainDelay > 0 {
-		pause(ctx, s.cfg.DrainDelay)
+		limits.Pause(ctx, s.cfg.DrainDelay)
 	}
 	if n != nil && n.IsLeader() && len(n.Status().Voters) > 1 && ctx.Err() == nil { // alone, there is nobody to take over
 		handOver, cancel := context.WithTimeout(ctx, handOverWait)
@@ -78,28 +79,28 @@ func (s *Server) drain(ctx context.Context) {
 		}
 		cancel()
 	}
-	close(s.member.draining)
+	close(s.member.Draining)
 	graceful := make(chan struct{})
 	go func() {
 		defer close(graceful)
 		var ports sync.WaitGroup
 		ports.Go(s.grpcServer.GracefulStop)
-		s.http.drain(ctx)
+		s.http.Drain(ctx)
 		ports.Wait()
 	}()
-	timer := time.NewTimer(finishCalls)
+	timer := time.NewTimer(limits.FinishCalls)
 	defer timer.Stop()
 	select {
 	case <-graceful:
-		close(s.member.finished)
+		close(s.member.Finished)
 		last, cancel := context.WithTimeout(ctx, lastReceipts)
 		defer cancel()
-		s.service.flushReceipts(last)
+		s.service.FlushReceipts(last)
 		return
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	close(s.member.finished)
+	close(s.member.Finished)
 	s.grpcServer.Stop() // cuts what did not finish, and lets GracefulStop return
 	<-graceful
 }
@@ -110,20 +111,20 @@ func (s *Server) closeAll(ctx context.Context) error {
 	if s.grpcServer != nil {
 		s.grpcServer.Stop()
 	}
-	s.http.close()
+	s.http.Close()
 	s.serving.Wait()
 	s.stopAdmin()
 	if s.member != nil {
-		s.enlist.hangUp(true)
+		s.enlist.HangUp(true)
 		s.running.Wait()
-		s.forward.close()
+		s.forward.Close()
 	}
 	var errs []error
 	if s.member != nil {
-		if n := s.member.node.Load(); n != nil {
+		if n := s.member.Node.Load(); n != nil {
 			errs = append(errs, closeNode(ctx, n))
 		}
-		s.enlist.links.close()
+		s.enlist.Links.Close()
 	}
 	for _, l := range []interface{ Close() error }{s.grpcListener, s.raftListener, s.adminListener, s.httpListener} {
 		if l != nil {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -18,11 +19,11 @@ func TestEveryCodeHasItsPlaceInTheErrorTable(t *testing.T) {
 		if code == boardpb.Code_CODE_UNSPECIFIED {
 			continue
 		}
-		if got := status.Code(statusOf(&boardpb.Result{Code: code}, nil)); got == codes.Unknown || got == codes.OK {
+		if got := status.Code(refusal.StatusOf(&boardpb.Result{Code: code}, nil)); got == codes.Unknown || got == codes.OK {
 			t.Errorf("%s has no gRPC code: the table in errors.go misses it", name)
 		}
 		r := &boardpb.Result{Code: code, Message: "m", Hint: "h", RetryAfterMs: 7, Field: "f", Reason: "untrusted", Value: []byte("untrusted")}
-		err := statusOf(r, &wirepb.Leader{NodeId: "id", Term: 3})
+		err := refusal.StatusOf(r, &wirepb.Leader{NodeId: "id", Term: 3})
 		var infos []*errdetails.ErrorInfo
 		for _, d := range status.Convert(err).Details() {
 			if info, ok := d.(*errdetails.ErrorInfo); ok {
@@ -40,15 +41,15 @@ func TestEveryCodeHasItsPlaceInTheErrorTable(t *testing.T) {
 				t.Errorf("%s shows what an agent wrote, in %q (SPEC F-16)", name, key)
 			}
 		}
-		if back := resultFromError(err); !proto.Equal(back, r) {
+		if back := refusal.ResultFromError(err); !proto.Equal(back, r) {
 			t.Errorf("%s loses its Result on the unary road: %v", name, back)
 		}
 	}
 }
 
 func TestUnavailableSaysWhetherItWasProposed(t *testing.T) {
-	for want, r := range map[string]*boardpb.Result{"no": notDone("m", ""), "unknown": unknown("m")} {
-		st := status.Convert(statusOf(r, nil))
+	for want, r := range map[string]*boardpb.Result{"no": refusal.NotDone("m", ""), "unknown": refusal.Unknown("m")} {
+		st := status.Convert(refusal.StatusOf(r, nil))
 		if st.Code() != codes.Unavailable {
 			t.Errorf("got %v", st.Code())
 		}
@@ -63,11 +64,11 @@ func TestUnavailableSaysWhetherItWasProposed(t *testing.T) {
 
 func TestAnOutcomeIsNoError(t *testing.T) {
 	for number := range boardpb.Outcome_name {
-		if err := statusOf(&boardpb.Result{Outcome: boardpb.Outcome(number)}, nil); err != nil {
+		if err := refusal.StatusOf(&boardpb.Result{Outcome: boardpb.Outcome(number)}, nil); err != nil {
 			t.Errorf("outcome %v became the error %v", boardpb.Outcome(number), err)
 		}
 	}
-	if err := statusOf(nil, nil); err != nil {
+	if err := refusal.StatusOf(nil, nil); err != nil {
 		t.Errorf("no Result became the error %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/internal/service"
 )
 
 // Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for
@@ -44,17 +45,19 @@ type Text struct {
 }
 
 // forService adapts the hooks to the service, which cannot import the public types.
-func (h Hooks) forService() (out hookFuncs) {
+func (h Hooks) forService() (out service.Hooks) {
 	if h.BeforeWrite != nil {
-		out.BeforeWrite = func(ctx context.Context, e *hookExchange) (string, error) { return h.BeforeWrite(ctx, exchangeOf(e)) }
+		out.BeforeWrite = func(ctx context.Context, e *service.Exchange) (string, error) {
+			return h.BeforeWrite(ctx, exchangeOf(e))
+		}
 	}
 	if h.AfterRead != nil {
-		out.AfterRead = func(ctx context.Context, e *hookExchange) error { return h.AfterRead(ctx, exchangeOf(e)) }
+		out.AfterRead = func(ctx context.Context, e *service.Exchange) error { return h.AfterRead(ctx, exchangeOf(e)) }
 	}
 	return out
 }
 
-func exchangeOf(e *hookExchange) *Exchange {
+func exchangeOf(e *service.Exchange) *Exchange {
 	texts := slices.Grow([]Text(nil), len(e.Texts))
 	for _, text := range e.Texts {
 		texts = append(texts, Text(text))

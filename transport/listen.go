@@ -14,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"raftboard/transport/certs"
+	"raftboard/transport/internal/wire"
 )
 
 const (
@@ -23,9 +24,9 @@ const (
 )
 
 // openWire reads the certificates, if there are to be any.
-func openWire(cfg *Config) (*wire, error) {
+func openWire(cfg *Config) (*wire.Wire, error) {
 	if cfg.TLS == (certs.Paths{}) {
-		return newWire(cfg.Network.Dial, nil, cfg.Logger), nil
+		return wire.New(cfg.Network.Dial, nil, cfg.Logger), nil
 	}
 	files, err := certs.OpenNode(cfg.TLS)
 	if errors.Is(err, fs.ErrPermission) {
@@ -36,17 +37,17 @@ func openWire(cfg *Config) (*wire, error) {
 		return nil, &ConfigError{Setting: "tls-cert", Problem: err.Error(),
 			Hint: "raftboard cert show FILE says what a certificate is good for, raftboard cert issue makes one"}
 	}
-	return newWire(cfg.Network.Dial, files, cfg.Logger), nil
+	return wire.New(cfg.Network.Dial, files, cfg.Logger), nil
 }
 
 // openPort listens on the address that a flag gives.
 func (s *Server) openPort(flag, addr string) (net.Listener, error) {
 	listener, err := s.cfg.Network.Listen(addr)
 	host, port, _ := net.SplitHostPort(addr)
-	if err == nil && !loopback(host) {
+	if err == nil && !wire.Loopback(host) {
 		// Validate took this name for a network address, so authentication is on or waived. The admin port has none.
 		switch bound, _, _ := net.SplitHostPort(listener.Addr().String()); {
-		case !loopback(bound):
+		case !wire.Loopback(bound):
 		case flag != "admin-addr" && (bound == debianHostIP || isMachineName(host)):
 			s.cfg.Logger.Info("listening on all interfaces, because this machine resolves its own name to loopback", flag, addr, "resolved", bound)
 			if err = listener.Close(); err == nil {

@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node"
+	"raftboard/transport/internal/auth"
 )
 
 // timeLeases is M21: while this node leads it times every lease, and when it leads no more its
@@ -45,10 +46,10 @@ func (s *Server) timeLeases(n *node.Node) {
 			case !held[g]:
 				delete(due, g)
 			case !leads && time.Now().After(at):
-				c := &boardpb.Command{Board: g.board, Actor: &boardpb.Actor{Principal: "timer", Roles: everyRole()},
+				c := &boardpb.Command{Board: g.board, Actor: &boardpb.Actor{Principal: "timer", Roles: auth.EveryRole()},
 					Op: &boardpb.Command_ReportConflict{ReportConflict: &boardpb.ReportConflict{
 						Key: g.key, Version: g.generation, Attempts: 1 << 31}}}
-				if r, _ := s.service.propose(s.ctx, c); r.Outcome == boardpb.Outcome_OUTCOME_OK {
+				if r, _ := s.service.Propose(s.ctx, c); r.Outcome == boardpb.Outcome_OUTCOME_OK {
 					delete(due, g)
 				}
 			}

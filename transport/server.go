@@ -13,28 +13,35 @@ import (
 
 	"raftboard/internal/planted"
 	"raftboard/node"
+	"raftboard/transport/internal/httpport"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/monitor"
+	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/internal/watch"
+	"raftboard/transport/internal/wire"
 	"raftboard/transport/metrics"
 )
 
 // Server is one running node with its faces, from Start to Stop.
 type Server struct {
 	cfg     Config
-	service *service
+	service *service.Service
 	dir     *node.Dir
-	member  *localMember
-	watches *hub
-	monitor *monitor
+	member  *member.Local
+	watches *watch.Hub
+	monitor *monitor.Monitor
 	metrics *metrics.Metrics
-	forward *forwarder
-	wire    *wire
-	enlist  *enlistment
+	forward *peer.Forwarder
+	wire    *wire.Wire
+	enlist  *peer.Enlistment
 
 	grpcListener, raftListener, adminListener net.Listener
 	grpcServer                                *grpc.Server
 	health                                    *health.Server
 	stopAdmin                                 func()
 	httpListener                              net.Listener
-	http                                      *httpPort // nil without an HTTP address
+	http                                      *httpport.Port // nil without an HTTP address
 
 	ctx     context.Context // of everything that runs beside calls; ends with stop
 	stop    context.CancelFunc
@@ -84,8 +91,8 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if s.httpListener != nil {
 		s.serveHTTP()
 	}
-	if s.enlist.clusterID() != "" {
-		if err := s.enlist.claim(ctx); err != nil {
+	if s.enlist.ClusterID() != "" {
+		if err := s.enlist.Claim(ctx); err != nil {
 			return nil, err
 		}
 		s.showHealth() // a large state takes a while to restore: alive, and not ready
@@ -123,7 +130,7 @@ func (s *Server) listen() error {
 }
 
 func (s *Server) serveHTTP() {
-	serve := s.http.open(s.ctx, s.httpListener, s.cfg.Gateway)
+	serve := s.http.Open(s.ctx, s.httpListener, s.cfg.Gateway)
 	s.serving.Go(func() {
 		if err := serve(); !errors.Is(err, http.ErrServerClosed) {
 			s.portFailed("http-addr", err)
@@ -134,11 +141,11 @@ func (s *Server) serveHTTP() {
 // showHealth answers probes from now on.
 func (s *Server) showHealth() {
 	if s.adminListener != nil {
-		s.stopAdmin = serveAdmin(s.adminListener, s.AdminHandler())
+		s.stopAdmin = monitor.ServeAdmin(s.adminListener, s.AdminHandler())
 	}
-	s.running.Go(func() { s.monitor.watchHealth(s.ctx, s.health) })
-	if s.wire.files != nil {
-		s.running.Go(func() { s.wire.keep(s.ctx) })
+	s.running.Go(func() { s.monitor.WatchHealth(s.ctx, s.health) })
+	if s.wire.Files != nil {
+		s.running.Go(func() { s.wire.Keep(s.ctx) })
 	}
 }
 
@@ -154,9 +161,9 @@ func (s *Server) serve() {
 // belong makes this node a member, if it is none yet, and keeps its relations with the
 // others until the server stops.
 func (s *Server) belong() error {
-	fresh := s.member.node.Load() == nil
+	fresh := s.member.Node.Load() == nil
 	if fresh {
-		if err := s.enlist.run(s.ctx); err != nil {
+		if err := s.enlist.Run(s.ctx); err != nil {
 			return err
 		}
 		if err := s.openNode(); err != nil {
@@ -166,14 +173,14 @@ func (s *Server) belong() error {
 	if err := s.noteLateFounder(fresh); err != nil {
 		return err
 	}
-	n := s.member.node.Load()
-	s.running.Go(func() { s.enlist.followRecord(s.ctx, n) })
+	n := s.member.Node.Load()
+	s.running.Go(func() { s.enlist.FollowRecord(s.ctx, n) })
 	s.running.Go(func() { s.followLeader(n) })
-	s.running.Go(func() { s.service.runReceipts(s.ctx) })
+	s.running.Go(func() { s.service.RunReceipts(s.ctx) })
 	if planted.Bug("M21") { // the bug: a leader's own timer, of which the log knows nothing
 		s.running.Go(func() { s.timeLeases(n) })
 	}
-	return s.enlist.keepAnnounced(s.ctx, n)
+	return s.enlist.KeepAnnounced(s.ctx, n)
 }
 
 // noteLateFounder remembers that this node was told to found a cluster, but has joined one that
@@ -183,10 +190,10 @@ func (s *Server) noteLateFounder(justJoined bool) error {
 	if err != nil || founded || s.cfg.BootstrapExpect == 0 {
 		return err
 	}
-	s.monitor.expectedVoters.Store(int64(s.cfg.BootstrapExpect))
+	s.monitor.ExpectedVoters.Store(int64(s.cfg.BootstrapExpect))
 	if justJoined {
 		s.cfg.Logger.Warn("this node was started with --bootstrap-expect, but the cluster already exists: it has joined as a new member",
-			"hint", surplusHint(s.member.self.Name))
+			"hint", monitor.SurplusHint(s.member.Self.Name))
 	}
 	return nil
 }
@@ -195,7 +202,7 @@ func (s *Server) noteLateFounder(justJoined bool) error {
 func (s *Server) followLeader(n *node.Node) {
 	for {
 		changed := n.LeaderChanged()
-		s.forward.heard(n.Leader())
+		s.forward.Heard(n.Leader())
 		select {
 		case <-changed:
 		case <-s.ctx.Done():
@@ -211,9 +218,9 @@ func (s *Server) openNode() error {
 	if err != nil {
 		return err
 	}
-	identity, self := s.dir.Identity(), s.member.self
-	tr := node.NewTransport(s.enlist.openRaftPort(s.ctx, s.raftListener), s.cfg.Logger.Named("raft-net"))
-	intent, founder, err := s.enlist.founder()
+	identity, self := s.dir.Identity(), s.member.Self
+	tr := node.NewTransport(s.enlist.OpenRaftPort(s.ctx, s.raftListener), s.cfg.Logger.Named("raft-net"))
+	intent, founder, err := s.enlist.Founder()
 	if err == nil && founder {
 		err = node.Bootstrap(self.Id, stores, intent)
 	}
@@ -225,15 +232,15 @@ func (s *Server) openNode() error {
 		Version: s.cfg.Version, GRPCAddr: self.GrpcAddr, RaftAddr: self.RaftAddr,
 		Logger: s.cfg.Logger.Named("node"), Timing: s.cfg.Timing, Founders: intent.Nodes(),
 		SnapshotThreshold: s.cfg.SnapshotThreshold, TrailingLogs: s.cfg.TrailingLogs, SnapshotInterval: s.cfg.SnapshotInterval,
-		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.peerLevel, PeerReady: s.enlist.links.ready,
-		Peers: s.enlist.peers(), Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.served, Roles: s.cfg.Roles, Die: s.fail,
-		Applied: s.metrics.Applied, Stored: s.metrics.Stored, Progress: s.member.reading,
+		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.PeerLevel, PeerReady: s.enlist.Links.Ready,
+		Peers: s.enlist.Peers(), Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.Served, Roles: s.cfg.Roles, Die: s.fail,
+		Applied: s.metrics.Applied, Stored: s.metrics.Stored, Progress: s.member.Reading,
 	}, tr, stores)
 	if err != nil {
 		return err
 	}
-	s.member.node.Store(n)
-	s.running.Go(func() { s.watches.run(s.ctx, n) })
+	s.member.Node.Store(n)
+	s.running.Go(func() { s.watches.Run(s.ctx, n) })
 	return nil
 }
 
@@ -264,20 +271,20 @@ func (s *Server) HTTPAddr() string {
 }
 
 // NodeID is the id of this node, which is also its Raft address.
-func (s *Server) NodeID() string { return s.member.self.Id }
+func (s *Server) NodeID() string { return s.member.Self.Id }
 
 // Ready answers nil when this node may be given calls, or why not.
-func (s *Server) Ready() error { return s.member.ready() }
+func (s *Server) Ready() error { return s.member.Ready() }
 
 // Reload reads the certificate files now instead of within seconds. It says in the log what came of it.
 func (s *Server) Reload() {
-	if s.wire.files != nil {
-		s.wire.reloaded(s.wire.files.Reload())
+	if s.wire.Files != nil {
+		s.wire.Reloaded(s.wire.Files.Reload())
 	}
 }
 
 // Node is the Raft member below; nil until this node belongs to a cluster.
-func (s *Server) Node() *node.Node { return s.member.node.Load() }
+func (s *Server) Node() *node.Node { return s.member.Node.Load() }
 
 // exposed says whether strangers can reach this node although nobody is authenticated.
 func (c *Config) exposed() bool {
@@ -285,7 +292,7 @@ func (c *Config) exposed() bool {
 		return false
 	}
 	for _, addr := range []string{c.GRPCAddr, c.RaftAddr, c.AdminAddr, c.HTTPAddr} {
-		if host, _, err := net.SplitHostPort(addr); err == nil && !loopback(host) {
+		if host, _, err := net.SplitHostPort(addr); err == nil && !wire.Loopback(host) {
 			return true
 		}
 	}
@@ -293,4 +300,4 @@ func (c *Config) exposed() bool {
 }
 
 // AdminHandler is what the admin port serves.
-func (s *Server) AdminHandler() http.Handler { return s.monitor.adminHandler(s.metrics.Handler()) }
+func (s *Server) AdminHandler() http.Handler { return s.monitor.AdminHandler(s.metrics.Handler()) }

@@ -131,7 +131,7 @@ func stores() []Mutant {
 			Fires: list("G1"), Driver: Test, Test: "./jepsen/planted/... -run M34a"},
 		{Name: "M34b", What: "digests are not compared", Where: "fsm/fsm.go",
 			Fault: "state-alter:40:hit", Fires: list("D1"), Driver: Test, Test: "./jepsen/planted/... -run M34b"},
-		{Name: "M35", What: "a call waits for a majority without a bound", Where: "transport/service.go, node/read.go",
+		{Name: "M35", What: "a call waits for a majority without a bound", Where: "transport/internal/service/service.go, node/read.go",
 			Workloads: list("stale-reads"), Nemeses: list("partition"), Seconds: 60, Fires: list("H3"), Driver: Sim,
 			Note: "nobody has a majority for longer than the bound, and callers have longer deadlines than it"},
 		{Name: "M36", What: "a txn that is refused keeps what came before the refused operation", Where: "fsm/step.go",
@@ -145,17 +145,17 @@ func stores() []Mutant {
 // feed are M16 to M19.
 func feed() []Mutant {
 	return []Mutant{
-		{Name: "M16a", What: "a feed resumes one rev late", Where: "transport/watch.go",
+		{Name: "M16a", What: "a feed resumes one rev late", Where: "transport/internal/watch/watch.go",
 			Workloads: list("feed"), Nemeses: list("kill"), Fires: list("F3", "F4"), Driver: Sim},
-		{Name: "M16b", What: "a feed resumes one rev early, and the client shows it", Where: "transport/watch.go, client/watch.go",
+		{Name: "M16b", What: "a feed resumes one rev early, and the client shows it", Where: "transport/internal/watch/watch.go, client/watch.go",
 			Clients: true, Workloads: list("feed"), Nemeses: list("kill"), Fires: list("F2", "F4"), Driver: Sim,
 			Note: "the client drops what it was told before, so it has the bug too: plant it in both"},
-		{Name: "M17", What: "a feed tells of an entry when it is proposed", Where: "node/propose.go, transport/watch.go",
+		{Name: "M17", What: "a feed tells of an entry when it is proposed", Where: "node/propose.go, transport/internal/watch/watch.go",
 			Workloads: list("feed"), Nemeses: list("partition"), Fires: list("F7"), Driver: Sim},
 		{Name: "M18", What: "a feed skips in silence what was compacted, and what a snapshot brought",
-			Where: "transport/watch.go, fsm/state/view.go", Workloads: list("feed"), Nemeses: list("compaction"),
+			Where: "transport/internal/watch/watch.go, fsm/state/view.go", Workloads: list("feed"), Nemeses: list("compaction"),
 			Fires: list("F9", "F3"), Driver: Sim},
-		{Name: "M19", What: "between reading the history and subscribing a feed misses what happens", Where: "transport/watch.go",
+		{Name: "M19", What: "between reading the history and subscribing a feed misses what happens", Where: "transport/internal/watch/watch.go",
 			Workloads: list("feed"), Nemeses: list("kill"), Fault: "feed-subscribe:1+:sleep=200ms", Fires: list("F3"), Driver: Sim},
 	}
 }
@@ -169,7 +169,7 @@ func later() []Mutant {
 			Workloads: list("stale-reads"), Nemeses: list("pause", "slow"), Fires: list("H1"), Driver: Test, Test: "./node -run TestM26",
 			Note: "as with M3 an answer to an old heartbeat must wait at a deposed leader: played on purpose it is stale in most tries, " +
 				"met by chance in none of 6 runs of stale-reads"},
-		{Name: "M28", What: "the author comes from the request", Where: "transport/actor.go", Workloads: list("author"), Nemeses: list("partition"),
+		{Name: "M28", What: "the author comes from the request", Where: "transport/internal/auth/actor.go", Workloads: list("author"), Nemeses: list("partition"),
 			Fires: list("I1"), Driver: Netns, Tokens: true},
 		{Name: "M29", What: "foreign text is not fenced, or may hold fence marks", Where: "internal/fence/escape.go", Workloads: list("author"), Nemeses: list("partition"),
 			Fires: list("V1", "V2"), Driver: Sim},

@@ -1,0 +1,18 @@
+package transport
+
+import "raftboard/transport/internal/auth"
+
+const (
+	// AsHeader is the metadata by which a caller states its name under --auth off, and by which an
+	// operator acts as somebody else. As NAME:ROLE,ROLE it gives up its other roles.
+	AsHeader = auth.AsHeader
+	// UserHeader is whom a caller takes itself for under --auth off if it states no name.
+	UserHeader = auth.UserHeader
+	// ClientHeader is the metadata by which a client program names itself and its version.
+	ClientHeader = auth.ClientHeader
+	// TokenHeader is the metadata with "Bearer " and a token.
+	TokenHeader = auth.TokenHeader
+)
+
+// SplitToken takes rbt_ID_SECRET apart.
+func SplitToken(token string) (id, secret string, ok bool) { return auth.SplitToken(token) }

@@ -1,0 +1,223 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"crypto/x509"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/planted"
+	"raftboard/node"
+	"raftboard/transport/certs"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/refusal"
+)
+
+const (
+	// The metadata of a call, which package transport documents.
+	AsHeader     = "raftboard-as"
+	UserHeader   = "raftboard-user"
+	ClientHeader = "x-raftboard-client"
+	TokenHeader  = "authorization"
+
+	newsWait = 2 * time.Second // for news of a credential that this node has not heard of
+)
+
+// Authenticator finds out who a call is from.
+type Authenticator struct {
+	Off         bool // the name that a caller states is its credential
+	RolesByName bool // see rolesWithoutAuth
+	Member      *member.Local
+	Strangers   *limits.Gate // calls whose credential this node does not know
+	Metrics     interface{ Stranger() }
+}
+
+// ResolveActor is the one function through which an actor enters the system: it turns
+// the credential of a call into who the call is from. With auth "off" the credential is
+// the name the caller states, with the roles of rolesWithoutAuth. Else it is a token, or a
+// certificate that an operator has let in; a node's certificate is an operator's. It answers
+// unauthenticated without a credential, forbidden for a name that is not the credential's, and
+// bad_request for one outside the grammar.
+func (s *Authenticator) ResolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
+	md, _ := metadata.FromIncomingContext(ctx)
+	roles := cutRoles(md)
+	actor, refused := s.identify(ctx, md)
+	if refused != nil || roles == nil {
+		return actor, refused
+	}
+	return withRoles(actor, roles)
+}
+
+// identify finds the caller with all the roles that it has.
+func (s *Authenticator) identify(ctx context.Context, md metadata.MD) (*boardpb.Actor, *boardpb.Result) {
+	stated, refused := nameIn(md, AsHeader)
+	if s.Off && stated == "" && refused == nil {
+		stated, refused = nameIn(md, UserHeader)
+	}
+	switch {
+	case refused != nil:
+		return nil, refused
+	case !s.Off:
+		actor, refused := s.authenticate(ctx, md, stated)
+		if refused != nil {
+			s.Metrics.Stranger()
+		}
+		return actor, refused
+	case stated == "":
+		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED,
+			"the call states no name, and with --auth off the name is the credential",
+			"send the metadata raftboard-as (on the command line: --as NAME)")
+	}
+	return &boardpb.Actor{Principal: stated, Roles: s.rolesWithoutAuth(stated)}, nil
+}
+
+func nameIn(md metadata.MD, header string) (string, *boardpb.Result) {
+	names := md.Get(header)
+	switch {
+	case len(names) == 0:
+		return "", nil
+	case len(names) > 1:
+		return "", refusal.New(boardpb.Code_CODE_BAD_REQUEST, "the call states more than one name",
+			"send the metadata "+header+" once")
+	}
+	if why := state.CheckName(names[0]); why != "" {
+		r := refusal.New(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("the stated name %q: %s", refusal.Clip(names[0], 64), why),
+			"a name matches ^[a-z][a-z0-9_-]{0,47}$ and is not reserved")
+		r.Field = header
+		return "", r
+	}
+	return names[0], nil
+}
+
+// EveryRole is what --auth off grants: ownership checks still refuse, role checks never do.
+func EveryRole() []boardpb.Role {
+	return []boardpb.Role{
+		boardpb.Role_ROLE_WORKER, boardpb.Role_ROLE_ORCHESTRATOR, boardpb.Role_ROLE_SUPERVISOR,
+		boardpb.Role_ROLE_OPERATOR, boardpb.Role_ROLE_DIGESTER, boardpb.Role_ROLE_OBSERVER,
+	}
+}
+
+// NodeOperator is who a node's certificate stands for: whoever has one can do anything to the cluster
+// anyway. Its name is reserved, so no other credential carries it.
+const NodeOperator = "operator"
+
+// authenticate finds the record of a caller's credential. What it reaches, and whether it still holds,
+// is asked again with each command and each read (board.Admit).
+func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated string) (*boardpb.Actor, *boardpb.Result) {
+	cert := certs.Certificate(ctx)
+	token, refused := bearer(md)
+	if refused != nil {
+		return nil, refused
+	}
+	if token == "" && certs.IsNode(ctx) {
+		if len(md.Get(HopHeader)) > 0 && stated != "" { // another node sends on what its operator asked for
+			return &boardpb.Actor{Principal: stated, Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}, nil
+		}
+		return actingAs(&boardpb.Actor{Principal: NodeOperator, Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}, stated)
+	}
+	if token == "" && cert == nil {
+		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the call brings no credential",
+			"give a token (RAFTBOARD_TOKEN, or --token-file), or a client certificate (--cert and --key)")
+	}
+	n := s.Member.Node.Load()
+	if n == nil {
+		return nil, s.Member.NoMember()
+	}
+	c := findCaller(n.View(), token, cert)
+	if c == nil { // it may be younger than what this node has applied
+		view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: newsWait})
+		if err != nil {
+			return nil, refusal.NotDone("whether the credential holds is not known: "+err.Error(), "repeat it, also at another node")
+		}
+		c = findCaller(view, token, cert)
+	}
+	if c == nil {
+		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the credential is not known, was revoked, or has expired",
+			"ask an operator for another one: raftboard token create")
+	}
+	Known(ctx)
+	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)
+}
+
+// findCaller is the credential of a token, or of a certificate, as a View has it.
+func findCaller(view *state.View, token string, cert *x509.Certificate) *boardpb.Credential {
+	cluster := view.Cluster()
+	if token == "" {
+		return board.CredentialOfCertificate(cluster, namesOf(cert))
+	}
+	id, secret, ok := SplitToken(token)
+	c := board.CredentialByID(cluster, id)
+	if !ok || c == nil {
+		return nil
+	}
+	sum := sha256.Sum256([]byte(secret))
+	if subtle.ConstantTimeCompare(sum[:], c.SecretSum) != 1 {
+		return nil
+	}
+	return c
+}
+
+// actingAs lets an operator, and nobody else, act as another one.
+func actingAs(a *boardpb.Actor, stated string) (*boardpb.Actor, *boardpb.Result) {
+	switch {
+	case stated == "" || stated == a.Principal:
+		return a, nil
+	case planted.Bug("M28"): // the bug: the author comes from the request
+		a.Principal = stated
+		return a, nil
+	case !state.HasRole(a, boardpb.Role_ROLE_OPERATOR):
+		return nil, refusal.New(boardpb.Code_CODE_FORBIDDEN, fmt.Sprintf("the credential is that of %s, not of %s", a.Principal, stated),
+			"leave --as out; only an operator may act as another")
+	}
+	a.ActingFor = stated
+	return a, nil
+}
+
+// bearer is the token that a call brings, or "". What cannot be read as one is refused and not passed
+// over, and never repeated: it may be a secret.
+func bearer(md metadata.MD) (string, *boardpb.Result) {
+	all := md.Get(TokenHeader)
+	if len(all) == 0 {
+		return "", nil
+	}
+	scheme, token, _ := strings.Cut(all[0], " ")
+	if len(all) > 1 || !strings.EqualFold(scheme, "Bearer") || token == "" {
+		return "", refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the metadata "+TokenHeader+" is not one token",
+			"send it once, as: Bearer rbt_…")
+	}
+	return token, nil
+}
+
+// SplitToken takes rbt_ID_SECRET apart.
+func SplitToken(token string) (id, secret string, ok bool) {
+	rest, ok := strings.CutPrefix(token, "rbt_")
+	id, secret, split := strings.Cut(rest, "_")
+	return id, secret, ok && split && secret != ""
+}
+
+// namesOf are the names by which a credential may name a certificate.
+func namesOf(cert *x509.Certificate) []string {
+	names := append([]string(nil), cert.DNSNames...)
+	for _, uri := range cert.URIs {
+		names = append(names, uri.String())
+	}
+	return names
+}
+
+// HopHeader marks a call that one node passed on to another: it is never passed on again
+// (RAFT P33).
+const HopHeader = "raftboard-hop"
+
+// PassedOn reports whether another node has forwarded this call.
+func PassedOn(ctx context.Context) bool {
+	return len(metadata.ValueFromIncomingContext(ctx, HopHeader)) > 0
+}

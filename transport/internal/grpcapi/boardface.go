@@ -1,0 +1,113 @@
+package grpcapi
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
+
+	"raftboard/fsm/board"
+	"raftboard/internal/planted"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/internal/watch"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+// BoardFace is the gRPC face for workers: the session stream and its unary doubles, which
+// are the same calls with a refusal as an error.
+type BoardFace struct {
+	wirepb.UnimplementedBoardServer
+	Member     *member.Local
+	Auth       callers
+	Service    *service.Service // not an interface: a session runs the stages of a call itself
+	Hub        *watch.Hub
+	Forward    *peer.Forwarder
+	Paces      *limits.Paces
+	Sessions   *limits.Gate
+	PerSession int // calls in flight
+	Metrics    *metrics.Metrics
+	Logger     hclog.Logger
+}
+
+func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
+	return f.serveSession(stream)
+}
+
+func (f *BoardFace) Apply(ctx context.Context, request *wirepb.ApplyRequest) (*wirepb.ApplyResponse, error) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused == nil {
+		refused = f.Paces.Take(actor)
+	}
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
+	began := time.Now()
+	answer := f.Service.Apply(ctx, actor, request)
+	f.Metrics.Wrote(metrics.Unary, request.GetCommand(), answer.Result, time.Since(began))
+	planted.Point("answer-send")
+	if err := refusal.StatusOf(answer.Result, answer.Leader); err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+func (f *BoardFace) Read(ctx context.Context, request *wirepb.ReadRequest) (*wirepb.ReadResponse, error) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused == nil {
+		refused = f.Paces.Take(actor)
+	}
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
+	began := time.Now()
+	answer := f.Service.Read(ctx, actor, request)
+	f.Metrics.Read(metrics.Unary, request, answer.Failure, time.Since(began))
+	if err := refusal.StatusOf(answer.Failure, answer.Leader); err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+// Watch ends with a status that carries why, and before it, if the reader keeps up, the
+// same as a message.
+func (f *BoardFace) Watch(request *wirepb.WatchRequest, stream grpc.ServerStreamingServer[wirepb.WatchResponse]) error {
+	ctx := stream.Context()
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused != nil {
+		return refusal.StatusOf(refused, f.Member.Leader())
+	}
+	if where := board.UnknownIn(request); where != "" {
+		return refusal.StatusOf(refusal.NewerCaller(where), nil)
+	}
+	send := func(m *watch.Sending) error { return stream.SendMsg(m) }
+	if err := refusal.StatusOf(f.Hub.ServeWatch(ctx, actor, request, send), f.Member.Leader()); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// Watches ends with a status that carries why.
+func (f *BoardFace) Watches(stream grpc.BidiStreamingServer[wirepb.WatchesRequest, wirepb.WatchesResponse]) error {
+	ctx := stream.Context()
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused == nil {
+		send := func(m *watch.Sending) error { return stream.SendMsg(m) }
+		refused = f.Hub.ServeWatches(ctx, actor, stream.Recv, send)
+	}
+	return refusal.StatusOf(refused, f.Member.Leader())
+}
+
+// Export is for operators: it holds what no other read shows, such as the windows of loops.
+func (f *BoardFace) Export(request *wirepb.ExportRequest, stream grpc.ServerStreamingServer[wirepb.ExportResponse]) error {
+	actor, refused := f.Auth.ResolveActor(stream.Context())
+	if refused == nil {
+		refused = f.Service.ServeExport(stream.Context(), actor, request, stream.Send)
+	}
+	return refusal.StatusOf(refused, f.Member.Leader())
+}

@@ -1,0 +1,343 @@
+package grpcapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/auth"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	clusterTimeout = 10 * time.Second // of an operator's call that names no deadline
+	snapshotChunk  = 256 << 10
+)
+
+// reporter describes the cluster as this node sees it.
+type reporter interface {
+	Status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse
+	Members() *wirepb.MembersResponse
+	AskStates(ctx context.Context, ids []string) []*wirepb.NodeState
+}
+
+// ClusterFace is the gRPC face for operators.
+type ClusterFace struct {
+	wirepb.UnimplementedClusterServer
+	Member  *member.Local
+	Auth    callers
+	Service *service.Service
+	Monitor reporter
+	Links   *peer.Links
+	Logger  hclog.Logger
+}
+
+// operator resolves who calls and requires the operator role.
+func (f *ClusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
+	return f.privileged(ctx, false)
+}
+
+// privileged admits an operator, and also the backup role if the call only reads.
+func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.Actor, error) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	allowed := state.HasRole(actor, boardpb.Role_ROLE_OPERATOR) || onlyReads && state.ReadsEverything(actor)
+	if refused == nil && !allowed {
+		refused = refusal.New(boardpb.Code_CODE_FORBIDDEN, fmt.Sprintf("%s is not an operator", actor.Principal),
+			"use a credential with the operator role")
+	}
+	if n := f.Member.Node.Load(); refused == nil && n != nil {
+		refused = board.Admit(n.View().Cluster(), actor, board.Reach{Whole: true})
+	}
+	if refused == nil {
+		refused = f.Member.NotDraining()
+	}
+	return actor, refusal.StatusOf(refused, f.Member.Leader())
+}
+
+// onLeader runs an operator's act where it belongs: here if this node leads, else by asking
+// the leader, one hop at most. What was not done is tried again while there is time, since
+// an act may begin with handing the leadership over.
+func (f *ClusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
+	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
+	act, _ := grpc.Method(ctx) // which the replicated log does not hold
+	f.Logger.Info("an operator acts on the cluster", "act", act, "by", actor.Principal, "acting_for", actor.ActingFor)
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	for {
+		err := f.once(ctx, actor, here, there)
+		r := refusal.ResultFromError(err)
+		if r.GetCode() != boardpb.Code_CODE_UNAVAILABLE || r.Proposed != boardpb.Proposed_PROPOSED_NO || r.Field == fieldMajority {
+			return err
+		}
+		// Only the node that was asked first can follow the leadership, so it does the retrying.
+		if auth.PassedOn(ctx) || !limits.Pause(ctx, service.WaitForLeader) {
+			return err
+		}
+	}
+}
+
+// fieldMajority marks the refusal of majorityLost, so that the client stops retrying at this node.
+const fieldMajority = "majority"
+
+// majorityLost answers, when so few voters answer that there can be no leader, which ones have
+// to come back and how; nil when enough do. It takes statusTimeout at most.
+func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardpb.Result {
+	var missing []string
+	for _, n := range f.Monitor.AskStates(ctx, voters) {
+		if n.Role == "unreachable" {
+			missing = append(missing, fmt.Sprintf("%s (%s)", n.Name, n.GrpcAddr))
+		}
+	}
+	reachable, need := len(voters)-len(missing), len(voters)/2+1
+	if len(voters) == 0 || reachable >= need || ctx.Err() != nil || f.Member.Leader() != nil {
+		return nil
+	}
+	lost := refusal.NotDone(
+		fmt.Sprintf("%d of the %d voters answer, and a change of the members needs %d: nothing was changed", reachable, len(voters), need),
+		fmt.Sprintf("run `raftboard serve` again for %d of these, each on its own data directory: %s; then repeat this. "+
+			"If they are gone for good, see `raftboard recover --help`", need-reachable, strings.Join(missing, ", ")))
+	lost.Field = fieldMajority
+	return lost
+}
+
+func (f *ClusterFace) once(ctx context.Context, actor *boardpb.Actor,
+	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
+	n := f.Member.Node.Load()
+	if n == nil {
+		return refusal.StatusOf(f.Member.NoMember(), nil)
+	}
+	if n.IsLeader() {
+		if err := here(ctx, n); err != nil {
+			return refusal.StatusOf(refusal.ResultOf(err), f.Member.Leader())
+		}
+		return nil
+	}
+	leader, _ := n.Leader()
+	switch {
+	case auth.PassedOn(ctx):
+		return refusal.StatusOf(refusal.NotDone("this node does not lead any more", "ask the leader"), f.Member.Leader())
+	case leader == "" || leader == f.Member.Self.Id:
+		return refusal.StatusOf(cmp.Or(f.majorityLost(ctx, n.Status().Voters), refusal.NotDone("no leader is known", "repeat it")), nil)
+	}
+	// An act that was sent to a dead or hung leader has an unknown outcome, and cannot be retried.
+	if _, err := f.Links.State(ctx, leader); err != nil {
+		return refusal.StatusOf(refusal.NotDone("the leader does not answer: "+status.Convert(err).Message(), "repeat it"), f.Member.Leader())
+	}
+	conn, err := f.Links.Conn(leader)
+	if err != nil {
+		return refusal.StatusOf(refusal.NotDone(err.Error(), "repeat it"), f.Member.Leader())
+	}
+	ctx = metadata.AppendToOutgoingContext(ctx, auth.HopHeader, f.Member.Self.Id)
+	if actor.Principal != auth.NodeOperator { // else it is whom our certificate stands for
+		ctx = metadata.AppendToOutgoingContext(ctx, auth.AsHeader, actor.Principal)
+	}
+	err = there(ctx, wirepb.NewClusterClient(conn))
+	if err != nil && refusal.ResultFromError(err) == nil {
+		return refusal.StatusOf(refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer: %v", leader, status.Convert(err).Message())), f.Member.Leader())
+	}
+	return err
+}
+
+func (f *ClusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wirepb.AddResponse, error) {
+	actor, err := f.operator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer := &wirepb.AddResponse{Message: fmt.Sprintf(
+		"the name %s may be used again: start the node with an empty --data-dir and --join", request.Name)}
+	err = f.onLeader(ctx, actor,
+		func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) },
+		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
+			_, err = c.Add(ctx, request)
+			return err
+		})
+	return answer, err
+}
+
+func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
+	actor, err := f.operator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer := &wirepb.RemoveResponse{Message: fmt.Sprintf("node %s is removed; its data directory is of no more use", request.Id)}
+	err = f.onLeader(ctx, actor,
+		func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, request.Id) },
+		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
+			_, err = c.Remove(ctx, request)
+			return err
+		})
+	return answer, err
+}
+
+func (f *ClusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest) (*wirepb.PromoteResponse, error) {
+	actor, err := f.operator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer := &wirepb.PromoteResponse{Message: fmt.Sprintf("node %s has a vote", request.Id)}
+	err = f.onLeader(ctx, actor,
+		func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) },
+		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
+			_, err = c.Promote(ctx, request)
+			return err
+		})
+	return answer, err
+}
+
+func (f *ClusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) (*wirepb.DemoteResponse, error) {
+	actor, err := f.operator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer := &wirepb.DemoteResponse{Message: fmt.Sprintf("node %s has no vote any more; it still follows", request.Id)}
+	err = f.onLeader(ctx, actor,
+		func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) },
+		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
+			_, err = c.Demote(ctx, request)
+			return err
+		})
+	return answer, err
+}
+
+// StepDown hands the leadership over. A transfer may fail; the answer is what happened.
+func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequest) (*wirepb.StepDownResponse, error) {
+	actor, err := f.operator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var answer *wirepb.StepDownResponse
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	err = f.once(ctx, actor,
+		func(ctx context.Context, n *node.Node) error { return n.StepDown(ctx, request.To) },
+		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
+			answer, err = c.StepDown(ctx, request)
+			return err
+		})
+	if err == nil && answer == nil {
+		answer = &wirepb.StepDownResponse{Leader: f.Member.Leader()}
+	}
+	return answer, err
+}
+
+// Settings reads the settings of the cluster, and changes those that are named.
+func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
+	actor, err := f.privileged(ctx, request.GraceMs == nil)
+	if err != nil {
+		return nil, err
+	}
+	n := f.Member.Node.Load()
+	if n == nil {
+		return nil, refusal.StatusOf(f.Member.NoMember(), nil)
+	}
+	if request.GraceMs != nil {
+		answer := f.Service.Apply(ctx, actor, &wirepb.ApplyRequest{Command: &boardpb.Command{
+			IdempotencyKey: request.IdempotencyKey,
+			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs}},
+		}})
+		if err := refusal.StatusOf(answer.Result, answer.Leader); err != nil {
+			return nil, err
+		}
+	}
+	view, refused := f.Service.View(ctx, n, node.Consistency{})
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
+	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level}, nil
+}
+
+// Snapshot takes a snapshot of this node's state and streams it. Any node can.
+func (f *ClusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
+	ctx := stream.Context()
+	actor, err := f.privileged(ctx, true)
+	if err != nil {
+		return err
+	}
+	n := f.Member.Node.Load()
+	if n == nil {
+		return refusal.StatusOf(f.Member.NoMember(), nil)
+	}
+	data, index, term, err := n.Snapshot(ctx)
+	if err != nil {
+		return refusal.StatusOf(refusal.ResultOf(err), f.Member.Leader())
+	}
+	defer data.Close()
+	// This View is at least as new as the file, so a rise of the level cannot slip between them.
+	if view := n.View(); service.NeedsLevel1(ctx, view) {
+		converted, refused := service.Level1Snapshot(view)
+		if refused != nil {
+			return refusal.StatusOf(refused, f.Member.Leader())
+		}
+		defer func() { _ = converted.Close() }() // closing a pipe cannot fail
+		data, index, term = converted, view.Applied(), view.Term()
+	}
+	buffer := make([]byte, snapshotChunk)
+	for {
+		size, err := io.ReadFull(data, buffer)
+		if refused := board.Holds(n.View().Cluster(), actor); refused != nil {
+			return refusal.StatusOf(refused, f.Member.Leader())
+		}
+		if size > 0 {
+			chunk := &wirepb.SnapshotChunk{Index: index, Term: term, Data: slices.Clone(buffer[:size])}
+			if err := stream.Send(chunk); err != nil {
+				return err
+			}
+		}
+		switch {
+		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+			return nil
+		case err != nil:
+			return refusal.StatusOf(refusal.New(boardpb.Code_CODE_INTERNAL, "the snapshot cannot be read: "+err.Error(), "take it at another node"), nil)
+		}
+	}
+}
+
+// Status is the cluster as seen from here: the record, and every node's word on itself. A
+// node that does not answer in time is shown as unreachable; status itself never fails for
+// lack of a leader.
+func (f *ClusterFace) Status(ctx context.Context, request *wirepb.StatusRequest) (*wirepb.StatusResponse, error) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
+	return f.Monitor.Status(ctx, actor, request.Local), nil
+}
+
+// Nodes is the list of members with their states.
+func (f *ClusterFace) Nodes(ctx context.Context, _ *wirepb.NodesRequest) (*wirepb.NodesResponse, error) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
+	return &wirepb.NodesResponse{Nodes: f.Monitor.Status(ctx, actor, false).Nodes}, nil
+}
+
+// Members is how clients keep up with the nodes: what this node's own state says, at once.
+func (f *ClusterFace) Members(ctx context.Context, _ *wirepb.MembersRequest) (*wirepb.MembersResponse, error) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, f.Member.Leader())
+	}
+	answer := f.Monitor.Members()
+	answer.You = actor
+	return answer, nil
+}

@@ -1,0 +1,215 @@
+package grpcapi
+
+import (
+	"context"
+	"errors"
+	"io"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/internal/planted"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+const maxForwarded = 4096 // commands of one peer that are being proposed here
+
+// PeerFace is the face for the other nodes. Only here a command may arrive with an actor:
+// the node that sends it has resolved the credential.
+type PeerFace struct {
+	*peer.Handler
+	Member  *member.Local
+	Service panicReporter
+	Monitor interface{ OwnState() *wirepb.NodeState }
+	Metrics *metrics.Metrics
+}
+
+// Fence answers the index that a follower's read has to reach (RAFT, the read fence).
+func (f *PeerFace) Fence(ctx context.Context, _ *wirepb.FenceRequest) (*wirepb.FenceResponse, error) {
+	n, err := f.CheckCaller(ctx)
+	if err != nil {
+		return nil, err
+	}
+	index, err := n.FenceIndex(ctx)
+	if err != nil {
+		return &wirepb.FenceResponse{Failure: refusal.ResultOf(err)}, nil
+	}
+	return &wirepb.FenceResponse{Index: index}, nil
+}
+
+// Digest answers this node's digest after an entry, if it remembers it.
+func (f *PeerFace) Digest(ctx context.Context, request *wirepb.DigestRequest) (*wirepb.DigestResponse, error) {
+	n, err := f.CheckCaller(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sum, known := n.DigestAt(request.Index)
+	if !known {
+		return &wirepb.DigestResponse{}, nil
+	}
+	return &wirepb.DigestResponse{Known: true, Digest: sum[:]}, nil
+}
+
+// NodeStatus answers this node's own row of `status`.
+func (f *PeerFace) NodeStatus(ctx context.Context, _ *wirepb.NodeStatusRequest) (*wirepb.NodeStatusResponse, error) {
+	if _, err := f.CheckCaller(ctx); err != nil {
+		return nil, err
+	}
+	return &wirepb.NodeStatusResponse{State: f.Monitor.OwnState()}, nil
+}
+
+// Forward proposes what other nodes were asked. It never forwards further: who does not
+// lead any more answers that nothing was done, and who might lead now.
+func (f *PeerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]) error {
+	n, err := f.CheckCaller(stream.Context())
+	if err != nil {
+		return err
+	}
+	p := &forwarded{PeerFace: f, node: n, stream: stream, asks: newAsks()}
+	defer p.asks.end()
+	requests, ended, done := make(chan *wirepb.ForwardRequest), make(chan error, 1), make(chan struct{})
+	defer close(done)
+	go func() {
+		for {
+			request, err := stream.Recv()
+			if err != nil {
+				ended <- err
+				return
+			}
+			select {
+			case requests <- request:
+			case <-done:
+				return
+			}
+		}
+	}()
+	return p.loop(requests, ended)
+}
+
+// forwarded is the receiving end of one forwarding stream; its loop alone sends.
+type forwarded struct {
+	*PeerFace
+	node   *node.Node
+	stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]
+	packs  bool // the other node takes several answers in one message
+	asks   *asks
+	ready  []*wirepb.ForwardResponse // to be sent
+}
+
+func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan error) error {
+	for {
+		select {
+		case request := <-requests:
+			p.takeAll(request)
+		case <-p.asks.wake:
+		case <-p.asks.late.C:
+			p.asks.expire()
+		case err := <-ended:
+			if errors.Is(err, io.EOF) {
+				return nil
+			}
+			return err
+		case <-p.Member.Finished:
+			return nil
+		}
+		if err := p.flush(); err != nil {
+			return err
+		}
+	}
+}
+
+// flush sends everything that is ready by now.
+func (p *forwarded) flush() error {
+	for _, a := range p.asks.taken() {
+		r := a.result
+		if a.err != nil {
+			r = refusal.ResultOf(a.err)
+		}
+		if a.committed() {
+			p.Metrics.Committed(time.Since(a.began))
+		}
+		p.ready = append(p.ready, &wirepb.ForwardResponse{Id: a.id, Result: limits.FitResult(r)})
+	}
+	if len(p.ready) == 0 {
+		return nil
+	}
+	leader := p.Member.Leader()
+	for ready := p.ready; len(ready) > 0; {
+		n, size := 1, proto.Size(ready[0])
+		for p.packs && n < len(ready) && n < limits.MaxPacked {
+			if size += proto.Size(ready[n]) + limits.PackedExtra; size > limits.MaxPackedBytes {
+				break
+			}
+			n++
+		}
+		ready[0].Leader = leader // of all of them
+		if n > 1 {
+			ready[0].More = slices.Clone(ready[1:n])
+		}
+		for range n {
+			planted.Point("forward-answer")
+		}
+		if err := p.stream.Send(ready[0]); err != nil {
+			return err
+		}
+		ready = ready[n:]
+	}
+	clear(p.ready)
+	p.ready = p.ready[:0]
+	return nil
+}
+
+// takeAll starts the commands of one message.
+func (p *forwarded) takeAll(request *wirepb.ForwardRequest) {
+	if request.Packs {
+		p.packs = true
+		p.ready = append(p.ready, &wirepb.ForwardResponse{Packs: true})
+	}
+	p.take(request)
+	for _, next := range request.More {
+		p.take(next)
+	}
+	p.node.Kick()
+}
+
+// take starts one command, or answers at once why it is not started.
+func (p *forwarded) take(request *wirepb.ForwardRequest) {
+	if request.Cancel {
+		p.asks.giveUp(request.Id, context.Canceled)
+		return
+	}
+	refused := service.CheckForwarded(request.Command)
+	switch {
+	case refused != nil:
+	case p.asks.out[request.Id] != nil:
+		refused = refusal.BadField("id", "the id of a forwarded command is in use", "")
+	case len(p.asks.out) >= maxForwarded:
+		refused = refusal.NotDone("the leader has too many forwarded commands in flight", "wait and repeat")
+	}
+	if refused != nil {
+		p.ready = append(p.ready, &wirepb.ForwardResponse{Id: request.Id, Result: refused})
+		return
+	}
+	timeout := limits.UnavailableAfter
+	if request.TimeoutMs > 0 {
+		timeout = time.Duration(min(request.TimeoutMs, limits.UnavailableAfter.Milliseconds())) * time.Millisecond
+	}
+	defer func() {
+		if panicked := recover(); panicked != nil {
+			delete(p.asks.out, request.Id)
+			p.ready = append(p.ready, &wirepb.ForwardResponse{Id: request.Id, Result: p.Service.Panicked(panicked, debug.Stack())})
+		}
+	}()
+	now := time.Now()
+	p.asks.begin(p.node, &ask{id: request.Id, command: request.Command, began: now, deadline: now.Add(timeout)})
+}

@@ -1,0 +1,325 @@
+package grpcapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/planted"
+	"raftboard/transport/internal/auth"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+// session is one multiplexed stream: any number of calls at once, answered as they are
+// done. Its main loop is the only one that sends. What is ready at the same time goes in one
+// message, if the client can take that. Commands for this node's log are asks; any other call has
+// a goroutine, which hands its answer over through a channel, and
+// holds no place at the node while it waits for a slow client. A client that does not read its answers is not read from
+// either.
+type session struct {
+	*BoardFace
+	actor  *boardpb.Actor // resolved once, when the stream opened
+	stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]
+	packs  bool // the client takes several answers in one message
+
+	asks    *asks
+	gets    []*ask      // reads that wait for the next fence
+	reading atomic.Bool // a fence is out for others
+	answers chan *wirepb.SessionResponse
+	running sync.WaitGroup
+	calls   map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
+	waiting map[uint64]bool               // the calls that wait on a board; they have a limit of their own
+	ready   []*wirepb.SessionResponse     // to be sent
+}
+
+// serveSession answers the calls of one stream until the client ends it, or the server
+// drains: then it says Goodbye, refuses what is new as not done, finishes what runs, and
+// ends when the client has closed its side or the time for finishing is over.
+func (f *BoardFace) serveSession(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
+	actor, refused := f.Auth.ResolveActor(stream.Context())
+	if refused == nil {
+		refused = f.Sessions.Enter()
+	}
+	if refused != nil {
+		return refusal.StatusOf(refused, f.Member.Leader())
+	}
+	defer f.Sessions.Leave()
+
+	md, _ := metadata.FromIncomingContext(stream.Context())
+	f.Logger.Debug("a session opened", "as", actor.Principal, "client", refusal.Clip(strings.Join(md.Get(auth.ClientHeader), " "), 128))
+	ctx, cancel := context.WithCancel(stream.Context())
+	c := &session{
+		BoardFace: f, actor: actor, stream: stream, asks: newAsks(),
+		answers: make(chan *wirepb.SessionResponse, f.PerSession),
+		calls:   map[uint64]context.CancelFunc{},
+		waiting: map[uint64]bool{},
+	}
+	defer c.running.Wait()
+	defer cancel()
+	defer c.leaveAsks()
+	requests, ended := make(chan *wirepb.SessionRequest), make(chan error, 1)
+	go func() { ended <- receiveSession(ctx, stream, requests) }()
+	return c.loop(ctx, requests, ended)
+}
+
+// receiveSession passes requests on until the stream ends; it ends with the handler's
+// return, which ends the stream.
+func receiveSession(ctx context.Context, stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse],
+	requests chan<- *wirepb.SessionRequest) error {
+	for {
+		request, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		select {
+		case requests <- request:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionRequest, ended <-chan error) error {
+	age := time.NewTimer(limits.StreamAge)
+	defer age.Stop()
+	drain, over := c.Member.Draining, (<-chan struct{})(nil)
+	leaving, halfClosed := false, false
+	for !halfClosed || c.inFlight() > 0 {
+		var goodbye string
+		select {
+		case request := <-requests:
+			c.takeAll(ctx, request, leaving)
+		case answer := <-c.answers:
+			c.finish(answer)
+		case <-c.asks.wake:
+		case <-c.asks.late.C:
+			c.asks.expire()
+		case err := <-ended:
+			if !errors.Is(err, io.EOF) {
+				return err
+			}
+			halfClosed, ended = true, nil
+		case <-drain:
+			goodbye, drain, over = "this node is stopping", nil, c.Member.Finished
+		case <-age.C:
+			if leaving {
+				return nil // the client was told and did not go
+			}
+			goodbye = "the stream is old; open another, so that load spreads"
+			age.Reset(limits.FinishCalls)
+		case <-ctx.Done(): // after a half-close nothing else tells that the client is gone
+			return ctx.Err()
+		case <-over:
+			return nil
+		}
+		if goodbye != "" && !leaving {
+			leaving = true
+			c.ready = append(c.ready, &wirepb.SessionResponse{Answer: &wirepb.SessionResponse_Goodbye{
+				Goodbye: &wirepb.Goodbye{Reason: goodbye, Leader: c.Member.Leader()},
+			}})
+		}
+		if err := c.flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *session) inFlight() int { return len(c.calls) + len(c.asks.out) }
+
+// finish has the answer of a call with a goroutine sent.
+func (c *session) finish(answer *wirepb.SessionResponse) {
+	c.calls[answer.Id]()
+	delete(c.calls, answer.Id)
+	delete(c.waiting, answer.Id)
+	c.ready = append(c.ready, answer)
+}
+
+// flush sends everything that is ready by now.
+func (c *session) flush(ctx context.Context) error {
+	for len(c.answers) > 0 {
+		c.finish(<-c.answers)
+	}
+	c.settle(ctx)
+	c.readGets(ctx)
+	for ready := c.ready; len(ready) > 0; {
+		n := 1
+		if c.packs {
+			n = pack(ready)
+		}
+		for range n {
+			planted.Point("answer-send")
+		}
+		if err := c.stream.Send(ready[0]); err != nil {
+			return err
+		}
+		ready = ready[n:]
+	}
+	clear(c.ready)
+	c.ready = c.ready[:0]
+	return nil
+}
+
+// pack puts answers that follow the first into its message and answers how many it then holds.
+// Who answered, and who leads, is said once.
+func pack(ready []*wirepb.SessionResponse) (n int) {
+	if len(ready) == 1 {
+		return 1
+	}
+	size := proto.Size(ready[0])
+	leader, by := saidBy(ready[0])
+	for n = 1; n < len(ready) && n < limits.MaxPacked; n++ {
+		if size += proto.Size(ready[n]) + limits.PackedExtra; size > limits.MaxPackedBytes {
+			break
+		}
+		if l, id := saidBy(ready[n]); id != nil && by != nil && *l == *leader {
+			*l, *id = nil, ""
+		} else if id != nil {
+			leader, by = l, id
+		}
+	}
+	ready[0].More = slices.Clone(ready[1:n])
+	return n
+}
+
+// saidBy is where an answer says who leads and who answered; nil and nil if it does not.
+func saidBy(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
+	switch a := answer.Answer.(type) {
+	case *wirepb.SessionResponse_Applied:
+		return &a.Applied.Leader, &a.Applied.NodeId
+	case *wirepb.SessionResponse_Read:
+		return &a.Read.Leader, &a.Read.NodeId
+	}
+	return nil, nil
+}
+
+// takeAll starts the calls of one message.
+func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, leaving bool) {
+	if request.Packs {
+		c.packs = true
+		c.ready = append(c.ready, &wirepb.SessionResponse{Packs: true})
+	}
+	now := time.Now()
+	c.take(ctx, now, request, leaving)
+	for _, next := range request.More {
+		c.take(ctx, now, next, leaving)
+	}
+	if n := c.Member.Node.Load(); n != nil && len(c.asks.out) > 0 {
+		n.Kick()
+	}
+}
+
+// take starts one call, or answers at once why it is not started. A cancel has no answer
+// of its own.
+func (c *session) take(ctx context.Context, now time.Time, request *wirepb.SessionRequest, leaving bool) {
+	if request.GetCancel() != nil {
+		c.asks.giveUp(request.Id, context.Canceled)
+		if stop := c.calls[request.Id]; stop != nil {
+			stop()
+		}
+		return
+	}
+	if refused := c.refuse(request, leaving); refused != nil {
+		c.ready = append(c.ready, c.refusal(request, refused))
+		return
+	}
+	timeout := limits.DefaultCallTimeout
+	if request.TimeoutMs > 0 {
+		timeout = min(time.Duration(min(request.TimeoutMs, limits.MaxCallTimeout.Milliseconds()))*time.Millisecond, limits.MaxCallTimeout)
+	}
+	if until := now.Add(min(timeout, service.ProposeWithin())); c.ask(request, now, until) || c.askGet(request, now, until) {
+		return
+	}
+	call, cancel := context.WithTimeout(ctx, timeout)
+	c.calls[request.Id] = cancel
+	if service.WaitOf(request.GetApply().GetCommand()) > 0 {
+		c.waiting[request.Id] = true
+	}
+	c.running.Go(func() { c.handOver(ctx, c.answer(call, request)) })
+}
+
+// handOver passes an answer to the main loop, unless the session has ended.
+func (c *session) handOver(ctx context.Context, answer *wirepb.SessionResponse) {
+	select {
+	case c.answers <- answer:
+	case <-ctx.Done():
+	}
+}
+
+func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.Result {
+	running, limit := c.inFlight()-len(c.waiting), c.PerSession
+	if service.WaitOf(request.GetApply().GetCommand()) > 0 {
+		running, limit = len(c.waiting), service.MaxHeld
+	}
+	switch {
+	case request.Id == 0:
+		return refusal.BadField("id", "a call on a session needs an id above 0", "number the calls from 1")
+	case c.calls[request.Id] != nil || c.asks.out[request.Id] != nil:
+		return refusal.BadField("id", fmt.Sprintf("call %d of this session is still running", request.Id), "give each call its own id")
+	case request.TimeoutMs < 0:
+		return refusal.BadField("timeout_ms", fmt.Sprintf("timeout_ms is %d", request.TimeoutMs), "give the time left, or 0 for the default")
+	case leaving:
+		return refusal.NotDone("this session is ending", "open a session at another node and repeat it there")
+	case running >= limit:
+		r := refusal.New(boardpb.Code_CODE_LIMIT_REQUESTS,
+			fmt.Sprintf("%d calls of this session are running; that is its limit", running), "wait for answers")
+		r.Got, r.Limit = uint64(running)+1, uint64(limit)
+		r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, refusal.RetryAfterMs
+		return r
+	}
+	return c.Paces.Take(c.actor)
+}
+
+func (c *session) refusal(request *wirepb.SessionRequest, r *boardpb.Result) *wirepb.SessionResponse {
+	answer := &wirepb.SessionResponse{Id: request.Id}
+	if request.GetRead() != nil {
+		answer.Answer = &wirepb.SessionResponse_Read{Read: c.Service.FailedRead(r)}
+	} else {
+		answer.Answer = &wirepb.SessionResponse_Applied{Applied: c.Service.Applied(r, nil)}
+	}
+	return answer
+}
+
+// answer runs one call. A panic in it is answered as internal and logged; it costs the
+// others nothing.
+func (c *session) answer(ctx context.Context, request *wirepb.SessionRequest) (answer *wirepb.SessionResponse) {
+	defer c.recovered(request, &answer)
+	began := time.Now()
+	switch call := request.Call.(type) {
+	case *wirepb.SessionRequest_Apply:
+		applied := c.Service.Apply(ctx, c.actor, call.Apply)
+		c.Metrics.Wrote(metrics.Session, call.Apply.GetCommand(), applied.Result, time.Since(began))
+		return answerApplied(request.Id, applied)
+	case *wirepb.SessionRequest_Read:
+		read := c.Service.Read(ctx, c.actor, call.Read)
+		c.Metrics.Read(metrics.Session, call.Read, read.Failure, time.Since(began))
+		return &wirepb.SessionResponse{Id: request.Id, Answer: &wirepb.SessionResponse_Read{Read: read}}
+	}
+	return c.refusal(request, refusal.BadField("call", "the request holds no call this server knows", "send apply or read"))
+}
+
+func (c *session) recovered(request *wirepb.SessionRequest, answer **wirepb.SessionResponse) {
+	if p := recover(); p != nil {
+		*answer = c.refusal(request, c.Service.Panicked(p, debug.Stack()))
+	}
+}
+
+func answerApplied(id uint64, applied *wirepb.ApplyResponse) *wirepb.SessionResponse {
+	return &wirepb.SessionResponse{Id: id, Answer: &wirepb.SessionResponse_Applied{Applied: applied}}
+}

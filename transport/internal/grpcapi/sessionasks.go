@@ -1,0 +1,202 @@
+package grpcapi
+
+import (
+	"cmp"
+	"context"
+	"runtime/debug"
+	"time"
+
+	"raftboard/fsm"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/query"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+// ask enqueues a command, here or at the leader, if nothing about it can make its caller wait for
+// anything but the log; false: it takes a goroutine. What it does and answers is what apply does.
+func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) bool {
+	s, cmd := c.Service, request.GetApply().GetCommand()
+	n := c.Member.Node.Load()
+	if cmd == nil || n == nil || s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil ||
+		service.WaitOf(cmd) > 0 || cmd.MayRunAsJob() || board.AboutFiles(cmd) {
+		return false
+	}
+	here := n.IsLeader()
+	leader, term := "", uint64(0)
+	if !here {
+		if leader, term = n.Leader(); leader == "" || leader == c.Member.Self.Id {
+			return false
+		}
+	}
+	if refused := s.Enter(); refused != nil {
+		c.refuseAsk(request.Id, cmd, refused)
+		return true
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			delete(c.asks.out, request.Id)
+			s.Leave()
+			c.ready = append(c.ready, c.refusal(request, s.Panicked(p, debug.Stack())))
+		}
+	}()
+	refused := service.CheckFromClient(cmd)
+	if refused == nil {
+		cmd.Actor = c.actor
+		if !here { // where it is proposed it is checked as well
+			refused = fsm.Check(cmd)
+		}
+	}
+	a := &ask{id: request.Id, command: cmd, began: now, deadline: deadline}
+	switch {
+	case refused != nil:
+		s.Leave()
+		c.refuseAsk(request.Id, cmd, refused)
+	case here:
+		c.asks.begin(n, a)
+	default:
+		c.Metrics.Forwarded()
+		c.asks.forward(c.Forward, leader, term, a)
+	}
+	return true
+}
+
+func (c *session) refuseAsk(id uint64, cmd *boardpb.Command, r *boardpb.Result) {
+	c.Metrics.Wrote(metrics.Session, cmd, r, 0)
+	c.ready = append(c.ready, answerApplied(id, c.Service.Applied(r, nil)))
+}
+
+// askGet lets a read of one key wait for the same fence as others of this stream; false: it takes
+// a goroutine. What it answers is what read does.
+func (c *session) askGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
+	s, read := c.Service, request.GetRead()
+	if read.GetGet() == nil || read.Consistency > wirepb.Consistency_CONSISTENCY_LINEARIZABLE || s.Hooks.AfterRead != nil ||
+		c.Member.Node.Load() == nil {
+		return false
+	}
+	refused := s.Enter()
+	if refused == nil {
+		if _, refused = query.CheckRead(read); refused != nil {
+			s.Leave()
+		}
+	}
+	if refused != nil {
+		c.Metrics.Read(metrics.Session, read, refused, 0)
+		c.ready = append(c.ready, c.refusal(request, refused))
+		return true
+	}
+	a := &ask{asks: c.asks, id: request.Id, query: read, began: now, deadline: deadline}
+	c.asks.out[a.id] = a
+	c.asks.expect(deadline)
+	c.gets = append(c.gets, a)
+	return true
+}
+
+// readGets has the reads that wait answered behind one fence, unless one is out: then they are the next.
+func (c *session) readGets(ctx context.Context) {
+	if len(c.gets) == 0 || !c.reading.CompareAndSwap(false, true) {
+		return
+	}
+	all := c.gets
+	c.gets = nil
+	c.running.Go(func() {
+		defer func() {
+			c.reading.Store(false)
+			c.asks.ring()
+		}()
+		s := c.Service
+		view, refused := s.View(ctx, c.Member.Node.Load(), node.Consistency{Kind: node.Linearizable})
+		leader := c.Member.Leader()
+		c.asks.show(all, func(a *ask) (answer *wirepb.ReadResponse) {
+			defer func() {
+				if p := recover(); p != nil {
+					answer = s.FailedRead(s.Panicked(p, debug.Stack()))
+				}
+			}()
+			if refused != nil {
+				return s.FailedRead(refused)
+			}
+			return s.ReadView(view, leader, c.actor, a.query)
+		})
+	})
+}
+
+// readAsked is the answer to a read that waited.
+func (c *session) readAsked(a *ask) *wirepb.SessionResponse {
+	answer := a.shown
+	if answer == nil {
+		r := refusal.ResultOf(a.err)
+		r.Proposed = boardpb.Proposed_PROPOSED_NO
+		answer = c.Service.FailedRead(r)
+	}
+	return &wirepb.SessionResponse{Id: a.id, Answer: &wirepb.SessionResponse_Read{Read: answer}}
+}
+
+// settle makes answers of what came of asks. What was not done goes on with a goroutine, while
+// there is time: it waits for the next leader.
+func (c *session) settle(ctx context.Context) {
+	done := c.asks.taken()
+	if len(done) == 0 {
+		return
+	}
+	s, known, now := c.Service, c.Member.Leader(), time.Now()
+	for _, a := range done {
+		leader, took := cmp.Or(a.leader, known), now.Sub(a.began)
+		if a.query != nil {
+			s.Leave()
+			answer := c.readAsked(a)
+			c.Metrics.Read(metrics.Session, a.query, answer.GetRead().Failure, took)
+			c.ready = append(c.ready, answer)
+			continue
+		}
+		if a.committed() {
+			c.Metrics.Committed(took)
+		}
+		r := a.result
+		if a.err != nil {
+			r = refusal.ResultOf(a.err)
+		}
+		if again := refusal.WasNotDone(r) && !a.left; again || r.File != nil {
+			c.goOn(ctx, a, r, leader)
+			continue
+		}
+		s.Leave()
+		answer := &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: c.Member.Self.Id}
+		s.ReadResult(ctx, a.command, answer.Result)
+		c.Metrics.Wrote(metrics.Session, a.command, answer.Result, took)
+		c.ready = append(c.ready, answerApplied(a.id, answer))
+	}
+}
+
+// goOn finishes an ask as apply does, with a goroutine that may wait.
+func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *wirepb.Leader) {
+	s := c.Service
+	call, cancel := context.WithDeadline(ctx, a.deadline)
+	c.calls[a.id] = cancel
+	c.running.Go(func() {
+		var answer *wirepb.SessionResponse
+		func() {
+			defer c.recovered(&wirepb.SessionRequest{Id: a.id}, &answer)
+			defer s.Leave()
+			r, leader := s.ProposeAgain(call, a.command, r, leader)
+			applied := s.Applied(s.Told(call, a.command, r), leader)
+			s.ReadResult(call, a.command, applied.Result)
+			c.Metrics.Wrote(metrics.Session, a.command, applied.Result, time.Since(a.began))
+			answer = answerApplied(a.id, applied)
+		}()
+		c.handOver(ctx, answer)
+	})
+}
+
+// leaveAsks gives up what is out when the stream ends. Nobody hears what comes of it.
+func (c *session) leaveAsks() {
+	c.asks.end()
+	for range c.asks.out {
+		c.Service.Leave()
+	}
+}

@@ -1,0 +1,121 @@
+package httpport
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/planted"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/service"
+	"raftboard/transport/internal/watch"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+// inProcessConn implements inprocess.Conn. It holds a credential in the form that gRPC gives it, so
+// that ResolveActor remains the only place that decides who a caller is.
+type inProcessConn struct {
+	port  *Port
+	md    metadata.MD
+	peer  *peer.Peer
+	actor *boardpb.Actor // as on a session, the board checks with each call that its credential still holds
+}
+
+func (c *inProcessConn) incoming(ctx context.Context) context.Context {
+	return metadata.NewIncomingContext(peer.NewContext(ctx, c.peer), c.md)
+}
+
+// admit checks the rate of calls, and gives the node its own copy of the request.
+func (c *inProcessConn) admit(own, request proto.Message) *boardpb.Result {
+	if refused := c.port.Paces.Take(c.actor); refused != nil {
+		return refused
+	}
+	return copyRequest(own, request)
+}
+
+// copyRequest encodes and decodes, so that nothing reaches the node that gRPC could not have carried.
+func copyRequest(own, request proto.Message) *boardpb.Result {
+	encoded, err := proto.Marshal(request)
+	if err == nil {
+		err = proto.Unmarshal(encoded, own)
+	}
+	if err != nil {
+		return refusal.New(boardpb.Code_CODE_BAD_ENCODING, "the request cannot be encoded: "+err.Error(), "send all text as UTF-8")
+	}
+	return nil
+}
+
+func (c *inProcessConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
+	own := &wirepb.ApplyRequest{}
+	if refused := c.admit(own, request); refused != nil {
+		return c.port.Service.Applied(refused, nil)
+	}
+	began := time.Now()
+	answer := c.port.Service.Apply(ctx, c.actor, own)
+	c.port.Metrics.Wrote(metrics.HTTP, own.GetCommand(), answer.Result, time.Since(began))
+	planted.Point("answer-send")
+	answer.Result = proto.CloneOf(answer.Result) // the state may remember the original
+	return answer
+}
+
+func (c *inProcessConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	own := &wirepb.ReadRequest{}
+	if refused := c.admit(own, request); refused != nil {
+		return c.port.Service.FailedRead(refused)
+	}
+	began := time.Now()
+	if own.GetDescribe() != nil {
+		// The node would otherwise take the gateway for an old client, and walk the whole board for a digest of level 1.
+		ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(service.LevelHeader, strconv.Itoa(boardpb.MaxLevel)))
+	}
+	answer := c.port.Service.Read(ctx, c.actor, own)
+	c.port.Metrics.Read(metrics.HTTP, own, answer.Failure, time.Since(began))
+	return proto.CloneOf(answer) // it points into the state
+}
+
+func (c *inProcessConn) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
+	own := &wirepb.WatchRequest{}
+	if refused := c.admit(own, request); refused != nil {
+		return refused
+	}
+	// ServeWatch gives up on a slow reader while send still blocks, but an HTTP handler must outlive its writes.
+	turn := make(chan struct{}, 1)
+	defer func() { turn <- struct{}{} }()
+	return c.port.Watches.ServeWatch(ctx, c.actor, own, func(m *watch.Sending) error {
+		select {
+		case turn <- struct{}{}:
+			defer func() { <-turn }()
+			return send(m.WatchResponse)
+		default:
+			return net.ErrClosed
+		}
+	})
+}
+
+func (c *inProcessConn) Invoke(ctx context.Context, method string, request, reply any, _ ...grpc.CallOption) error {
+	ctx = metadata.NewOutgoingContext(c.incoming(ctx), nil) // the client's metadata must not travel on to other nodes
+	decode := func(own any) error {
+		return refusal.StatusOf(copyRequest(own.(proto.Message), request.(proto.Message)), nil)
+	}
+	for _, m := range wirepb.Cluster_ServiceDesc.Methods {
+		if method != "/"+wirepb.Cluster_ServiceDesc.ServiceName+"/"+m.MethodName {
+			continue
+		}
+		answer, err := m.Handler(c.port.Cluster, ctx, decode, nil)
+		if err == nil {
+			proto.Merge(reply.(proto.Message), answer.(proto.Message))
+		}
+		return err
+	}
+	return status.Errorf(codes.Internal, "%s needs a gRPC connection", method)
+}

@@ -1,0 +1,76 @@
+package limits
+
+import (
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/internal/refusal"
+)
+
+// MaxAnswerBytes bounds one Result or one answer to a query. The rest of a message is for
+// what goes around it: ids, who leads, and the hop from the leader to the node that was
+// asked. A message above MaxMessageBytes would end the whole stream it is sent on, with
+// every other call of it (TRIALS T-57).
+const MaxAnswerBytes = MaxMessageBytes - 64<<10
+
+// FitResult answers r, or what is said instead of a Result that is too large to send. What
+// a command did is not undone by that: the refusal keeps the outcome, the rev and the times.
+func FitResult(r *boardpb.Result) *boardpb.Result {
+	size := proto.Size(r)
+	if size <= MaxAnswerBytes {
+		return r
+	}
+	if shorter := cutEnded(r, size); shorter != nil {
+		return shorter
+	}
+	out := refusal.New(boardpb.Code_CODE_TOO_LARGE, "", "")
+	out.Outcome, out.Rev, out.Replayed, out.TMs, out.WallMs = r.Outcome, r.Rev, r.Replayed, r.TMs, r.WallMs
+	out.Key, out.Version, out.Generation, out.Field = r.Key, r.Version, r.Generation, "answer"
+	out.Got, out.Limit = uint64(size), MaxAnswerBytes
+	tail := fmt.Sprintf("but its answer has %d bytes and at most %d can be sent", size, MaxAnswerBytes)
+	switch {
+	case r.Outcome == boardpb.Outcome_OUTCOME_OK:
+		out.Message = fmt.Sprintf("the command was applied, at rev %d, %s", r.Rev, tail)
+		out.Hint = "do not send it anew: read back what it did, and name fewer keys in one command"
+	case r.Outcome != boardpb.Outcome_OUTCOME_UNSPECIFIED:
+		out.Message = fmt.Sprintf("the command was not applied but came to %s, %s", outcomeName(r.Outcome), tail)
+		out.Hint = "read what is there, and name fewer keys in one command"
+	default: // a refusal stays what it was, without what came along
+		out.Code, out.Message, out.Hint, out.Field = r.Code, r.Message, r.Hint, r.Field
+		out.Got, out.Limit, out.Proposed, out.RetryAfterMs = r.Got, r.Limit, r.Proposed, r.RetryAfterMs
+	}
+	return out
+}
+
+func outcomeName(o boardpb.Outcome) string {
+	return strings.ToLower(strings.TrimPrefix(o.String(), "OUTCOME_"))
+}
+
+// cutEnded drops as many of the leases that ended as do not fit; nil if that is not
+// enough. The first are those of other loops than the calling one: no answer has told them
+// for good before the loop itself has had one, so they come again.
+func cutEnded(r *boardpb.Result, size int) *boardpb.Result {
+	// Expiries go first: a holder notices those by its own clock, and any other end only from here.
+	var expired, others []*boardpb.Ended
+	for _, e := range r.Ended {
+		if e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED {
+			expired = append(expired, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	ended, drop := append(expired, others...), 0
+	for drop < len(ended) && size > MaxAnswerBytes {
+		size -= proto.Size(ended[drop]) // and its tag and length, which are left as room
+		drop++
+	}
+	if size > MaxAnswerBytes {
+		return nil
+	}
+	out := proto.CloneOf(r)
+	out.Ended = ended[drop:]
+	return out
+}

@@ -1,0 +1,86 @@
+package limits
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/internal/refusal"
+)
+
+// The bounds of one server. None of them changes what a command does: they decide only
+// whether it is let in (DESIGN §10). Numbers that change a result are constants of
+// fsm/state or replicated settings.
+const (
+	MaxMessageBytes = 4 << 20  // one gRPC message, both ways
+	MaxRequestBytes = 1 << 20  // one command or query
+	MaxHeaderBytes  = 64 << 10 // of one call, read before anybody knows whose it is
+
+	// UnavailableAfter bounds how long a call waits for a leader and a majority (SPEC F-9:
+	// an answer within 5 s). The rest of the 5 s belongs to the way back.
+	UnavailableAfter = 4500 * time.Millisecond
+	// DefaultCallTimeout is the deadline of a mutation that names none (ECOSYSTEM §3).
+	DefaultCallTimeout = 10 * time.Second
+	// MaxCallTimeout is the longest deadline a call on a session may ask for.
+	MaxCallTimeout = 10 * time.Minute
+)
+
+// The bounds of one message with several answers.
+const (
+	MaxPacked      = 256
+	MaxPackedBytes = 1 << 20
+	PackedExtra    = 8 // tag and length of one
+)
+
+// The time limits that several ports share.
+const (
+	HandshakeTimeout = 5 * time.Second
+	ConnAge          = 30 * time.Minute
+	SlowAfter        = 10 * time.Second // a reader that takes nothing for so long is cut off
+	FinishCalls      = 10 * time.Second // for calls that run when nothing new is let in any more
+)
+
+// StreamAge is when a session or a watch is asked to open anew. It is shorter than what
+// the connection is granted, so that no call is cut in the middle (ECOSYSTEM §3).
+const StreamAge = 30 * time.Minute
+
+// Gate counts what is inside and turns away what would exceed its limit.
+type Gate struct {
+	what    string
+	most    int64
+	Inside  atomic.Int64
+	Refused atomic.Uint64
+}
+
+func NewGate(what string, most int) *Gate { return &Gate{what: what, most: int64(most)} }
+
+// Enter lets one in and answers nil, or answers the refusal. Who got in must leave.
+func (g *Gate) Enter() *boardpb.Result {
+	if n := g.Inside.Add(1); n <= g.most {
+		return nil
+	}
+	g.Inside.Add(-1)
+	g.Refused.Add(1)
+	r := refusal.New(boardpb.Code_CODE_LIMIT_REQUESTS,
+		fmt.Sprintf("this node already has %d %s; that is its limit", g.most, g.what),
+		"wait and repeat, or ask another node")
+	r.Got, r.Limit = uint64(g.most)+1, uint64(g.most)
+	r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, refusal.RetryAfterMs
+	return r
+}
+
+func (g *Gate) Leave() { g.Inside.Add(-1) }
+
+// Pause waits, and says whether there is still time.
+func Pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,74 @@
+package limits
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/refusal"
+)
+
+// Paces hold each principal to so many calls a second at this node, with as many at once, so that one
+// greedy worker does not take what the others need. A node counts for itself.
+type Paces struct {
+	perSecond int // 0: no limit
+
+	mu     sync.Mutex
+	of     map[string]*rate.Limiter
+	others *rate.Limiter // of those for whom there is no room
+}
+
+// maxPaces bounds the principals that are counted one by one.
+const maxPaces = 10_000
+
+func NewPaces(perSecond int) *Paces {
+	return &Paces{perSecond: perSecond, of: map[string]*rate.Limiter{}}
+}
+
+// Take lets one call of a principal pass, or answers when there is room for the next.
+func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result {
+	if p.perSecond == 0 {
+		return nil
+	}
+	who := state.Principal(actor)
+	now := time.Now()
+	r := p.limiter(who, now).ReserveN(now, 1)
+	wait := r.DelayFrom(now)
+	if wait == 0 {
+		return nil
+	}
+	r.CancelAt(now)
+	refused := refusal.New(boardpb.Code_CODE_LIMIT_REQUESTS,
+		fmt.Sprintf("%s makes more than %d calls a second at this node; that is its limit", who, p.perSecond), "wait and repeat")
+	refused.Limit, refused.Proposed = uint64(p.perSecond), boardpb.Proposed_PROPOSED_NO
+	refused.RetryAfterMs = max(1, wait.Milliseconds())
+	return refused
+}
+
+func (p *Paces) limiter(who string, now time.Time) *rate.Limiter {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if l := p.of[who]; l != nil {
+		return l
+	}
+	if len(p.of) >= maxPaces {
+		for name, l := range p.of { // who was silent for a second has nothing to be remembered
+			if l.TokensAt(now) >= float64(p.perSecond) {
+				delete(p.of, name)
+			}
+		}
+	}
+	if len(p.of) >= maxPaces {
+		if p.others == nil {
+			p.others = rate.NewLimiter(rate.Limit(p.perSecond), p.perSecond)
+		}
+		return p.others
+	}
+	l := rate.NewLimiter(rate.Limit(p.perSecond), p.perSecond)
+	p.of[who] = l
+	return l
+}

@@ -1,0 +1,52 @@
+package limits
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+func TestAGreedyPrincipalIsToldWhenToComeAgainAndTheOthersPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPaces(10)
+		greedy, other := &boardpb.Actor{Principal: "w1"}, &boardpb.Actor{Principal: "w2"}
+		for i := range 10 {
+			if r := p.Take(greedy); r != nil {
+				t.Fatalf("call %d: %v", i, r)
+			}
+		}
+		r := p.Take(greedy)
+		if r.GetCode() != boardpb.Code_CODE_LIMIT_REQUESTS || r.Limit != 10 || r.RetryAfterMs != 100 {
+			t.Fatalf("the eleventh within a second: %v", r)
+		}
+		if r := p.Take(other); r != nil {
+			t.Errorf("another one: %v", r)
+		}
+		time.Sleep(time.Duration(r.RetryAfterMs) * time.Millisecond)
+		if r := p.Take(greedy); r != nil {
+			t.Errorf("at the time it was told: %v", r)
+		}
+	})
+}
+
+func TestManyNamesTakeBoundedMemoryAndNoMoreThanOneShareBeyondIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPaces(1)
+		passed := 0
+		for i := range maxPaces + 1000 {
+			if p.Take(&boardpb.Actor{Principal: fmt.Sprint("w", i)}) == nil {
+				passed++
+			}
+		}
+		if len(p.of) != maxPaces || passed != maxPaces+1 {
+			t.Errorf("%d are remembered, %d passed", len(p.of), passed)
+		}
+		time.Sleep(time.Second)
+		if p.Take(&boardpb.Actor{Principal: "new"}); len(p.of) != 1 {
+			t.Errorf("%d are remembered after a silent second", len(p.of))
+		}
+	})
+}

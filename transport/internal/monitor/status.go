@@ -1,0 +1,228 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/platform"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/query"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/wire"
+	wirepb "raftboard/transport/pb"
+)
+
+// peerStates asks another node for its row of the status.
+type peerStates interface {
+	State(ctx context.Context, id string) (*wirepb.NodeState, error)
+}
+
+// Monitor reports how this node and its cluster are.
+type Monitor struct {
+	Member  *member.Local
+	Links   peerStates
+	Wire    *wire.Wire // what the certificates say
+	Load    func() (sessions, watchers int64, refused uint64)
+	Exposed bool // auth is off and an address is not loopback
+	DataDir string
+	Started time.Time
+
+	looking        looks
+	ExpectedVoters atomic.Int64 // the --bootstrap-expect of a node that joined instead of founding
+}
+
+func (s *Monitor) Members() *wirepb.MembersResponse {
+	answer := &wirepb.MembersResponse{NodeId: s.Member.Self.Id, Leader: s.Member.Leader()}
+	answer.ClusterId, _ = s.Member.Identity()
+	n := s.Member.Node.Load()
+	if n == nil {
+		return answer
+	}
+	view := n.View()
+	answer.Applied = view.Applied()
+	for _, known := range view.Cluster().Nodes { // the record alone: what applied orders
+		if !known.Removed {
+			answer.Members = append(answer.Members, known)
+		}
+	}
+	return answer
+}
+
+func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) *wirepb.StatusResponse {
+	answer := &wirepb.StatusResponse{NodeId: s.Member.Self.Id, Leader: s.Member.Leader(), Health: "no leader"}
+	answer.ClusterId, answer.ClusterName = s.Member.Identity()
+	if s.Exposed {
+		answer.Warnings = append(answer.Warnings,
+			"authentication is off and this node listens on the network: whoever reaches it may state any name")
+	}
+	if warning := s.Wire.Warning(); warning != "" {
+		answer.Warnings = append(answer.Warnings, warning)
+	}
+	n := s.Member.Node.Load()
+	if n == nil {
+		answer.Nodes = []*wirepb.NodeState{s.OwnState()}
+		answer.Warnings = append(answer.Warnings, s.Member.NoMember().Message)
+		return answer
+	}
+	view := n.View()
+	answer.Cluster, answer.Boards = query.ShownCluster(view, actor), query.BoardRows(view, actor)
+	own := n.Status()
+	if local {
+		answer.Nodes = []*wirepb.NodeState{s.OwnState()}
+	} else {
+		answer.Nodes = s.AskStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
+		// These are faults of the cluster. They must not fail the check of a single node.
+		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards))
+	}
+	answer.Warnings = append(answer.Warnings, snapshotWarnings(answer.Nodes)...)
+	for _, state := range answer.Nodes { // suffrage as this node knows it
+		if slices.Contains(own.Nonvoters, state.Id) {
+			state.Suffrage = "nonvoter"
+		} else if slices.Contains(own.Voters, state.Id) {
+			state.Suffrage = "voter"
+		}
+	}
+	s.judge(answer, len(own.Voters), local)
+	return answer
+}
+
+// judge says how the cluster is, in words.
+func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
+	answer.Voters = uint32(voters)
+	reachable, troubled := 0, 0
+	for _, n := range answer.Nodes {
+		if n.Suffrage == "voter" && n.Role != "unreachable" {
+			reachable++
+		}
+		if !n.Ready {
+			troubled++
+		}
+	}
+	if !local {
+		answer.CanLose = uint32(max(0, reachable-(voters/2+1)))
+	}
+	switch {
+	case answer.Leader == nil:
+		answer.Health = "no leader"
+	case troubled > 0:
+		answer.Health = "degraded"
+	default:
+		answer.Health = "healthy"
+	}
+}
+
+// AskStates asks every member at once for its own state.
+func (s *Monitor) AskStates(ctx context.Context, ids []string) []*wirepb.NodeState {
+	if !slices.Contains(ids, s.Member.Self.Id) {
+		ids = append(ids, s.Member.Self.Id)
+	}
+	states := make([]*wirepb.NodeState, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		if id == s.Member.Self.Id {
+			states[i] = s.OwnState()
+			continue
+		}
+		asking.Go(func() { states[i] = s.askState(ctx, id) })
+	}
+	asking.Wait()
+	slices.SortFunc(states, func(a, b *wirepb.NodeState) int { return strings.Compare(a.Name, b.Name) })
+	return states
+}
+
+func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
+	known := s.Member.NodeByID(id)
+	unreachable := &wirepb.NodeState{Id: id, Name: known.GetName(), RaftAddr: known.GetRaftAddr(), GrpcAddr: known.GetGrpcAddr(),
+		Version: known.GetVersion(), Role: "unreachable", LastContactMs: -1, OldestLogMs: -1, LastRestoreMs: -1}
+	state, err := s.Links.State(ctx, id)
+	if err == nil {
+		return state
+	}
+	unreachable.Note = refusal.Clip(status.Convert(err).Message(), 256)
+	return unreachable
+}
+
+// OwnState is this node's row.
+func (s *Monitor) OwnState() *wirepb.NodeState {
+	sessions, watchers, refused := s.Load()
+	state := &wirepb.NodeState{
+		Id: s.Member.Self.Id, Name: s.Member.Self.Name, RaftAddr: s.Member.Self.RaftAddr, GrpcAddr: s.Member.Self.GrpcAddr, Version: s.Member.Self.Version,
+		Role: "follower", Suffrage: "none", LastContactMs: -1, OldestLogMs: -1, LastRestoreMs: -1,
+		UptimeMs:         time.Since(s.Started).Milliseconds(),
+		Watchers:         uint64(watchers),
+		Sessions:         uint64(sessions),
+		LogBytes:         dirBytes(filepath.Join(s.DataDir, "raft")),
+		DiskFreeBytes:    diskFree(s.DataDir),
+		AdmissionRefused: refused,
+	}
+	if err := s.Member.Ready(); err != nil {
+		state.Note = err.Error()
+	} else {
+		state.Ready = true
+	}
+	n := s.Member.Node.Load()
+	if n == nil {
+		return state
+	}
+	own, view := n.Status(), n.View()
+	state.Role, state.Suffrage = own.Role, own.Suffrage
+	if state.Note == "" {
+		state.Note = cmp.Or(own.Warning, s.surplusNote(own))
+	}
+	state.Term, state.Applied, state.Commit = own.Term, own.Applied, own.Commit
+	state.LastLog, state.FirstLog, state.SnapshotIndex = own.LastLog, own.FirstLog, own.SnapshotIndex
+	if own.LastContact >= 0 {
+		state.LastContactMs = own.LastContact.Milliseconds()
+	}
+	if own.OldestLog >= 0 {
+		state.OldestLogMs = own.OldestLog.Milliseconds()
+	}
+	if own.LastRestore >= 0 {
+		state.LastRestoreMs = own.LastRestore.Milliseconds()
+	}
+	state.SlowestStoreMs, state.SnapshotsSent = own.SlowestStore.Milliseconds(), own.SnapshotsSent
+	digest := view.Digest()
+	state.Digest, state.DigestIndex = digest[:], view.Applied()
+	state.StateBytes = view.StateBytes()
+	state.LeaderChanges = leaderChanges(view.Cluster())
+	return state
+}
+
+// leaderChanges counts the elections among the leaderships the record remembers.
+func leaderChanges(c *boardpb.ClusterRecord) (changes uint64) {
+	for _, l := range c.Leaderships {
+		if !l.Resumed {
+			changes++
+		}
+	}
+	return changes
+}
+
+// dirBytes sums the sizes of the files below a directory; what cannot be read counts nothing.
+func dirBytes(dir string) (bytes uint64) {
+	filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return nil
+		}
+		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
+			bytes += uint64(info.Size())
+		}
+		return nil
+	})
+	return bytes
+}
+
+func diskFree(dir string) uint64 {
+	free, _ := platform.DiskFree(dir) // 0 stands for unknown
+	return free
+}

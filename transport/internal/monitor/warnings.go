@@ -1,0 +1,54 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
+	wirepb "raftboard/transport/pb"
+)
+
+// maxCapWarnings keeps the single line of `status --check` readable beside thousands of boards.
+const maxCapWarnings = 5
+
+// capWarnings names the open boards that are nearly full, the fullest first.
+func capWarnings(boards []*wirepb.BoardRow) (warnings []string) {
+	percent := func(b *wirepb.BoardRow) uint64 { return 100 * b.LiveBytes / b.MaxBytes }
+	full := slices.DeleteFunc(slices.Clone(boards), func(b *wirepb.BoardRow) bool {
+		return b.ClosedRev != 0 || b.MaxBytes == 0 || percent(b) < board.NearlyFullPercent
+	})
+	slices.SortStableFunc(full, func(a, b *wirepb.BoardRow) int { return cmp.Compare(percent(b), percent(a)) })
+	for i, b := range full {
+		if i == maxCapWarnings {
+			return append(warnings, fmt.Sprintf("%d boards in all are at least %d %% full: see `raftboard board list -o json`", len(full), board.NearlyFullPercent))
+		}
+		warnings = append(warnings, fmt.Sprintf("board %[1]s is %[2]d %% full: remove finished items with `raftboard purge PATTERN --state done -b %[1]s`, "+
+			"or raise the cap with `raftboard board settings max_board_bytes=N -b %[1]s`", b.Name, percent(b)))
+	}
+	return warnings
+}
+
+// snapshotWarnings names the nodes that found a damaged snapshot when they started.
+func snapshotWarnings(nodes []*wirepb.NodeState) (warnings []string) {
+	for _, n := range nodes {
+		if strings.HasPrefix(n.Note, node.SkippedSnapshotNote) {
+			warnings = append(warnings, "node "+n.Name+" "+n.Note)
+		}
+	}
+	return warnings
+}
+
+// levelWarnings names the members that report less than the feature level that the cluster has reached.
+func levelWarnings(cluster *boardpb.ClusterRecord) (warnings []string) {
+	for _, rec := range cluster.GetNodes() {
+		if !rec.Removed && rec.MaxLevel < cluster.Level {
+			warnings = append(warnings, fmt.Sprintf("node %s allows feature level %d, but the cluster has reached level %d and cannot go back: "+
+				"run it with the new binary and without --max-feature-level", rec.Name, rec.MaxLevel, cluster.Level))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,401 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// forwardStreamAge is when a forwarding stream is replaced, well before the server
+	// at the other end closes the connection for its age.
+	forwardStreamAge = 15 * time.Minute
+	// forwardQueue bounds the commands that wait to be written to the stream.
+	forwardQueue = 1024
+)
+
+// Forwarder carries commands from this node to the leader: one multiplexed stream to one
+// node at a time, one hop at most (RAFT P33). When another leader or a newer term is
+// heard of, the commands still out end as unknown: their client repeats them under the
+// same identity and learns what became of them.
+type Forwarder struct {
+	links   *Links
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	current *forwardStream
+	closed  bool
+}
+
+// forwardStream is one stream to one leader of one term.
+type forwardStream struct {
+	to     string
+	term   uint64
+	opened time.Time
+	cancel context.CancelFunc
+	out    chan outgoing
+	packs  atomic.Bool   // the leader takes several commands in one message
+	ended  chan struct{} // closed when nothing more can be answered
+	why    error         // set before ended is closed
+
+	mu      sync.Mutex
+	next    uint64
+	pending map[uint64]*ForwardCall // nil once ended
+	retired bool                    // takes no new command; ends when the last is answered
+}
+
+type outgoing struct {
+	request *wirepb.ForwardRequest
+	call    *ForwardCall // nil for a cancel
+}
+
+// receiver takes the answer to a command for which no goroutine waits.
+type receiver interface {
+	Forwarded(*boardpb.Result, *wirepb.Leader)
+	Wake() // follows once all answers of a message have been handed out
+}
+
+// ForwardCall is one command on its way.
+type ForwardCall struct {
+	stream *forwardStream
+	id     uint64
+	ask    receiver                     // who is told the answer; nil: it is waited for
+	answer chan *wirepb.ForwardResponse // has room for the one answer
+	state  atomic.Int32                 // queued, then sent or abandoned, whichever comes first
+}
+
+const (
+	callQueued int32 = iota
+	callSent
+	callAbandoned
+)
+
+// NewForwarder opens no stream before the first command.
+func NewForwarder(links *Links) *Forwarder { return &Forwarder{links: links} }
+
+// Forward sends a command, whose actor is already resolved, to the leader and answers what
+// the leader answered. Without an answer it is not done when the command certainly never
+// left this node, and unknown otherwise. leader is the hint the other side gave.
+func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (
+	r *boardpb.Result, leader *wirepb.Leader) {
+	s, err := f.stream(to, term)
+	if err != nil {
+		return refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do"), nil
+	}
+	call := s.register(nil)
+	if call == nil {
+		return refusal.NotDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do"), nil
+	}
+	defer s.unregister(call)
+	deadline, set := ctx.Deadline()
+	if !set {
+		deadline = time.Now().Add(limits.UnavailableAfter)
+	}
+	request := forwardOf(call, c, deadline)
+	select {
+	case s.out <- outgoing{request, call}:
+	case <-s.ended:
+		return s.lost(call), nil
+	case <-ctx.Done():
+		return refusal.NotDone("the call ended before the command was sent to the leader", "repeat it"), nil
+	}
+	select {
+	case a := <-call.answer:
+		return a.Result, a.Leader
+	case <-s.ended:
+		select {
+		case a := <-call.answer: // both were ready
+			return a.Result, a.Leader
+		default:
+			return s.lost(call), nil
+		}
+	case <-ctx.Done():
+		if call.abandon() {
+			return refusal.NotDone(fmt.Sprintf("the leader, node %s, could not be reached in time", to), "repeat it; any node will do"), nil
+		}
+		s.forget(call)
+		return refusal.Unknown(fmt.Sprintf("the leader, node %s, did not answer in time", to)), nil
+	}
+}
+
+func forwardOf(call *ForwardCall, c *boardpb.Command, deadline time.Time) *wirepb.ForwardRequest {
+	return &wirepb.ForwardRequest{Id: call.id, Command: c, TimeoutMs: max(time.Until(deadline).Milliseconds(), 1)}
+}
+
+// Begin is forward for a receiver, which is told the answer. It returns nil if there is no stream to the leader.
+func (f *Forwarder) Begin(to string, term uint64, c *boardpb.Command, deadline time.Time, a receiver) *ForwardCall {
+	s, err := f.stream(to, term)
+	if err != nil {
+		a.Forwarded(refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do"), nil)
+		a.Wake()
+		return nil
+	}
+	call := s.register(a)
+	if call == nil {
+		a.Forwarded(refusal.NotDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do"), nil)
+		a.Wake()
+		return nil
+	}
+	select {
+	case s.out <- outgoing{forwardOf(call, c, deadline), call}:
+	default:
+		if call.abandon() {
+			s.unregister(call)
+			a.Forwarded(refusal.NotDone("too many commands wait for the link to the leader", "wait and repeat"), nil)
+			a.Wake()
+		}
+	}
+	return call
+}
+
+// GiveUp ends the wait of an ask.
+func (c *ForwardCall) GiveUp(cause error) error {
+	defer c.stream.unregister(c)
+	if c.abandon() {
+		return &node.NotDone{Why: fmt.Sprintf("the leader, node %s, could not be reached in time", c.stream.to), Cause: cause}
+	}
+	c.stream.forget(c)
+	return &node.Unknown{Why: fmt.Sprintf("the leader, node %s, did not answer in time", c.stream.to), Cause: cause}
+}
+
+// forget tells the leader of a call that nobody waits for any more: it should not stay in its queue.
+func (s *forwardStream) forget(call *ForwardCall) {
+	select {
+	case s.out <- outgoing{&wirepb.ForwardRequest{Id: call.id, Cancel: true}, nil}:
+	default:
+	}
+}
+
+// abandon takes back a call that is still queued, and says whether it could.
+func (c *ForwardCall) abandon() bool {
+	return c.state.CompareAndSwap(callQueued, callAbandoned)
+}
+
+// lost answers a call whose stream has ended.
+func (s *forwardStream) lost(call *ForwardCall) *boardpb.Result {
+	if call.abandon() {
+		return refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", s.to, s.why), "repeat it; any node will do")
+	}
+	return refusal.Unknown(fmt.Sprintf("the leader, node %s, was lost before it answered: %v", s.to, s.why))
+}
+
+// stream answers the stream to this leader in this term, opening it if need be. A stream
+// to anybody else, or of an older term, is ended.
+func (f *Forwarder) stream(to string, term uint64) (*forwardStream, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.closed {
+		return nil, fmt.Errorf("this node is stopping")
+	}
+	if s := f.current; s != nil {
+		switch {
+		case s.to != to || s.term != term:
+			s.cancel()
+		case time.Since(s.opened) > forwardStreamAge:
+			s.retire()
+		case s.alive():
+			return s, nil
+		}
+		f.current = nil
+	}
+	peer, err := f.links.to(to)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(f.links.sign(context.Background()))
+	s := &forwardStream{
+		to: to, term: term, opened: time.Now(), cancel: cancel,
+		out: make(chan outgoing, forwardQueue), ended: make(chan struct{}),
+		pending: map[uint64]*ForwardCall{},
+	}
+	f.running.Go(func() { s.run(ctx, peer) })
+	f.current = s
+	return s, nil
+}
+
+// Heard tells the forwarder who leads now. Commands that are out to anybody else end.
+func (f *Forwarder) Heard(leader string, term uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s := f.current; s != nil && (s.term < term || leader != "" && s.to != leader) {
+		s.cancel()
+		f.current = nil
+	}
+}
+
+func (f *Forwarder) Close() {
+	f.mu.Lock()
+	s := f.current
+	f.closed, f.current = true, nil
+	f.mu.Unlock()
+	if s != nil {
+		s.cancel()
+	}
+	f.running.Wait()
+}
+
+// run owns the stream from opening to end. It and its reader are the only goroutines
+// that touch it.
+func (s *forwardStream) run(ctx context.Context, peer wirepb.PeerClient) {
+	defer s.cancel()
+	// As in the client's sessions: gRPC must not open the stream again by itself, since a send
+	// would wait for that without a bound of its own. The first request forgets no call.
+	stream, err := peer.Forward(ctx, grpc.MaxRetryRPCBufferSize(0))
+	if err != nil {
+		s.end(err)
+		return
+	}
+	_ = stream.Send(&wirepb.ForwardRequest{Cancel: true, Packs: true}) // the reader learns why not
+	received := make(chan error, 1)
+	go func() { received <- s.receive(stream) }()
+	for {
+		select {
+		case o := <-s.out:
+			request := s.gather(o)
+			if request == nil {
+				continue
+			}
+			if err := stream.Send(request); err != nil {
+				s.end(<-received) // the reader learns the reason
+				return
+			}
+		case err := <-received:
+			s.end(err)
+			return
+		}
+	}
+}
+
+// gather puts what else is queued by now into the message of the first, if the leader takes that.
+// nil: the callers gave up, so nothing of it was proposed and never will be.
+func (s *forwardStream) gather(o outgoing) (request *wirepb.ForwardRequest) {
+	size := 0
+	for n := 1; ; n++ {
+		if o.call == nil || o.call.state.CompareAndSwap(callQueued, callSent) {
+			if size += proto.Size(o.request); request == nil {
+				request = o.request
+			} else {
+				request.More = append(request.More, o.request)
+			}
+		}
+		if !s.packs.Load() || n == limits.MaxPacked || size > limits.MaxPackedBytes { // one more command still fits a message
+			return request
+		}
+		select {
+		case o = <-s.out:
+		default:
+			return request
+		}
+	}
+}
+
+func (s *forwardStream) receive(stream grpc.BidiStreamingClient[wirepb.ForwardRequest, wirepb.ForwardResponse]) error {
+	for {
+		message, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		if message.Packs {
+			s.packs.Store(true)
+		}
+		told := s.hand(nil, message, message.Leader)
+		for _, answer := range message.More {
+			told = s.hand(told, answer, message.Leader)
+		}
+		for _, call := range told {
+			call.ask.Wake()
+		}
+	}
+}
+
+// hand gives one answer to who waits for it, and adds an ask to those that were told.
+func (s *forwardStream) hand(told []*ForwardCall, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*ForwardCall {
+	s.mu.Lock()
+	call := s.pending[answer.Id]
+	delete(s.pending, answer.Id) // one answer each
+	if s.retired && len(s.pending) == 0 {
+		s.cancel()
+	}
+	s.mu.Unlock()
+	switch {
+	case call == nil:
+	case call.ask != nil:
+		call.ask.Forwarded(answer.Result, leader)
+		told = append(told, call)
+	default:
+		answer.Leader = leader
+		call.answer <- answer
+	}
+	return told
+}
+
+// end marks that no more answers come.
+func (s *forwardStream) end(why error) {
+	s.mu.Lock()
+	left := s.pending
+	s.pending = nil
+	s.mu.Unlock()
+	s.why = why
+	close(s.ended)
+	for _, call := range left {
+		if call.ask != nil {
+			call.ask.Forwarded(s.lost(call), nil)
+			call.ask.Wake()
+		}
+	}
+}
+
+func (s *forwardStream) alive() bool {
+	select {
+	case <-s.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+// register makes a place for an answer; nil if the stream has ended.
+func (s *forwardStream) register(a receiver) *ForwardCall {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pending == nil {
+		return nil
+	}
+	s.next++
+	call := &ForwardCall{stream: s, id: s.next, ask: a}
+	if a == nil {
+		call.answer = make(chan *wirepb.ForwardResponse, 1)
+	}
+	s.pending[s.next] = call
+	return call
+}
+
+func (s *forwardStream) unregister(call *ForwardCall) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.pending, call.id)
+	if s.retired && len(s.pending) == 0 {
+		s.cancel()
+	}
+}
+
+// retire lets the commands that are out be answered, and then ends the stream.
+func (s *forwardStream) retire() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.retired = true
+	if len(s.pending) == 0 {
+		s.cancel()
+	}
+}

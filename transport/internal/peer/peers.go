@@ -1,0 +1,170 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"raftboard/node"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/wire"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// The metadata by which a node says that it belongs to the cluster. Peer calls other
+	// than Hello, Intent and Join are refused without it (RAFT P26).
+	clusterHeader = "raftboard-cluster"
+	nodeHeader    = "raftboard-node"
+
+	fenceTry = 2 * time.Second // one try: a leader that is cut off must not hold a read for longer
+)
+
+// Links are this node's gRPC connections to the others: one each, made when first
+// needed, made anew when the address book has another address.
+type Links struct {
+	self    string
+	cluster func() string
+	book    *AddressBook
+	wire    *wire.Wire
+
+	mu     sync.Mutex
+	links  map[string]*peerLink
+	closed bool
+}
+
+type peerLink struct {
+	addr string
+	conn *grpc.ClientConn
+}
+
+func newPeerLinks(self string, cluster func() string, book *AddressBook, wire *wire.Wire) *Links {
+	return &Links{self: self, cluster: cluster, book: book, wire: wire, links: map[string]*peerLink{}}
+}
+
+// to answers a client of the Peer service of a node. It does not block.
+func (p *Links) to(id string) (wirepb.PeerClient, error) {
+	conn, err := p.Conn(id)
+	if err != nil {
+		return nil, err
+	}
+	return wirepb.NewPeerClient(conn), nil
+}
+
+// Conn answers the connection to a node, which may still be connecting.
+func (p *Links) Conn(id string) (*grpc.ClientConn, error) {
+	n := p.book.Node(id)
+	if n.GetGrpcAddr() == "" {
+		return nil, fmt.Errorf("no address is known for node %s", id)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
+		return nil, fmt.Errorf("this node is stopping")
+	}
+	link := p.links[id]
+	if link != nil && link.addr == n.GrpcAddr {
+		return link.conn, nil
+	}
+	conn, err := p.wire.Peer(n.GrpcAddr, grpc.WithPerRPCCredentials(addressee(id)))
+	if err != nil {
+		return nil, err
+	}
+	if link != nil {
+		link.conn.Close()
+	}
+	p.links[id] = &peerLink{addr: n.GrpcAddr, conn: conn}
+	return conn, nil
+}
+
+// again ends the pause between two attempts to connect to a node: the next call has a connection that
+// begins anew. (ResetConnectBackoff reads a map of gRPC without its lock, which can end the process.)
+func (p *Links) again(id string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if link := p.links[id]; link != nil && link.conn.GetState() == connectivity.TransientFailure {
+		link.conn.Close()
+		delete(p.links, id)
+	}
+}
+
+// sign adds who we are to an outgoing Peer call.
+func (p *Links) sign(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, clusterHeader, p.cluster(), nodeHeader, p.self)
+}
+
+func (p *Links) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	for _, link := range p.links {
+		link.conn.Close()
+	}
+}
+
+// askPeers is how the node below asks other nodes (node.Peers).
+type askPeers struct {
+	links *Links
+	own   func(ctx context.Context, leader string) (node.Orphan, error) // what Orphan asks of this node
+}
+
+// Peers returns the calls that the node below makes to other nodes.
+func (e *Enlistment) Peers() node.Peers { return askPeers{e.Links, e.orphan} }
+
+// Fence asks a node, which believes to lead, for an index behind a read fence.
+func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
+	peer, err := a.links.to(nodeID)
+	if err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, fenceTry)
+	defer cancel()
+	answer, err := peer.Fence(a.links.sign(ctx), &wirepb.FenceRequest{From: a.links.self})
+	if err != nil {
+		return 0, err
+	}
+	if f := answer.Failure; f != nil {
+		return 0, fmt.Errorf("node %s: %s", nodeID, f.Message)
+	}
+	return answer.Index, nil
+}
+
+// Digest asks a node for its digest after an entry.
+func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum [16]byte, known bool, err error) {
+	if _, err := a.links.State(ctx, nodeID); err != nil { // an older binary would answer in another node's place
+		return sum, false, err
+	}
+	peer, err := a.links.to(nodeID)
+	if err != nil {
+		return sum, false, err
+	}
+	answer, err := peer.Digest(a.links.sign(ctx), &wirepb.DigestRequest{Index: index})
+	if err != nil {
+		return sum, false, err
+	}
+	return [16]byte(append(answer.Digest, make([]byte, 16)...)[:16]), answer.Known, nil
+}
+
+// checkPeer refuses a Peer call that does not come from a node of this cluster.
+func checkPeer(ctx context.Context, cluster string, known func(id string) bool) error {
+	md, _ := metadata.FromIncomingContext(ctx)
+	clusters, nodes := md.Get(clusterHeader), md.Get(nodeHeader)
+	if len(clusters) != 1 || len(nodes) != 1 {
+		return status.Error(codes.PermissionDenied, "the Peer service is for nodes of this cluster only")
+	}
+	if clusters[0] != cluster {
+		return status.Errorf(codes.PermissionDenied, "this is cluster %s, the call is from cluster %s",
+			cluster, refusal.Clip(clusters[0], 64))
+	}
+	if !known(nodes[0]) {
+		return status.Errorf(codes.PermissionDenied, "node %s is not known in this cluster as another node", refusal.Clip(nodes[0], 64))
+	}
+	return nil
+}

@@ -1,0 +1,27 @@
+package peer
+
+import (
+	"fmt"
+
+	"raftboard/node"
+	"raftboard/transport/internal/refusal"
+)
+
+// noticeRecovery remembers that a member's address now belongs to a cluster that replaces this one. The node must
+// then stop: with other lost nodes it could form the old majority again, and take writes beside the new cluster.
+func (e *Enlistment) noticeRecovery(a helloAnswer) {
+	if ours := e.ClusterID(); ours != "" && node.Replaces(a.hello.ClusterId, ours) {
+		e.replacedBy.Store(&a)
+	}
+}
+
+// replacedError is nil unless noticeRecovery has found such a cluster.
+func (e *Enlistment) replacedError() error {
+	a := e.replacedBy.Load()
+	if a == nil {
+		return nil
+	}
+	return &node.DirError{Dir: e.dir.Path(),
+		What: fmt.Sprintf("its cluster was replaced by a recovery: %s now belongs to cluster %s", a.addr, refusal.Clip(a.hello.ClusterId, 64)),
+		Hint: "move the directory's contents aside and start again: the node joins as a new member (docs/lost-majority.md)"}
+}

@@ -1,0 +1,153 @@
+package query
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/fsm/transcript"
+	wirepb "raftboard/transport/pb"
+)
+
+// given replaces a default by what a caller named.
+func given(value, named *uint64) {
+	if named != nil {
+		*value = *named
+	}
+}
+
+func quorumOf(q *wirepb.Quorum) transcript.Quorum {
+	out := transcript.DefaultQuorum()
+	if q != nil {
+		given(&out.Threshold, q.Threshold)
+		given(&out.Window, q.Window)
+		out.Ungrounded, out.Evidential, out.RefutationCap = q.Ungrounded, q.Evidential, q.RefutationCap
+	}
+	return out
+}
+
+func expertiseOf(e *wirepb.Expertise) transcript.Expertise {
+	out := transcript.DefaultExpertise()
+	if e != nil {
+		given(&out.Window, e.Window)
+		given(&out.HalfLife, e.HalfLife)
+		given(&out.Specialisation, e.Specialisation)
+		given(&out.Credibility, e.Credibility)
+		given(&out.Prior, e.Prior)
+		given(&out.Discredit, e.Discredit)
+		given(&out.Floor, e.Floor)
+	}
+	return out
+}
+
+func declaredOf(all []*wirepb.Declared) (out []transcript.Declared) {
+	for _, d := range all {
+		out = append(out, transcript.Declared{Agent: d.Agent, Topic: d.Topic, Level: d.Level})
+	}
+	return out
+}
+
+func standings(b *state.Board, q *wirepb.StandingsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	policy := quorumOf(q.Quorum)
+	room, refused := transcript.Listen(b, q.Desk, q.At, policy.Window)
+	if refused != nil {
+		return refused
+	}
+	all, refused := transcript.Standings(room.Said, policy)
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.StandingsAnswer{At: room.At}
+	for _, s := range all {
+		out.Standings = append(out.Standings, &wirepb.Standing{Topic: s.Topic, Supporters: s.Supporters, Weight: s.Weight, RefutedBy: s.RefutedBy, Carried: s.Carried})
+	}
+	decision, carried := transcript.Decide(all)
+	out.Consensus, out.Carried = consensus(decision), carried
+	answer.Answer = &wirepb.ReadResponse_Standings{Standings: out}
+	return nil
+}
+
+func consensus(c transcript.Consensus) wirepb.Consensus {
+	switch c {
+	case transcript.Agreed:
+		return wirepb.Consensus_CONSENSUS_QUORUM
+	case transcript.Deadlocked:
+		return wirepb.Consensus_CONSENSUS_DEADLOCKED
+	}
+	return wirepb.Consensus_CONSENSUS_DELIBERATING
+}
+
+func directory(b *state.Board, q *wirepb.DirectoryQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	policy := expertiseOf(q.Expertise)
+	room, refused := transcript.Listen(b, q.Desk, q.At, policy.Window)
+	if refused != nil {
+		return refused
+	}
+	all, refused := transcript.Directory(room.Said, policy, declaredOf(q.Declared))
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.DirectoryAnswer{At: room.At, Correlation: transcript.Correlation(all, room.Turns)}
+	for _, k := range all {
+		out.Rows = append(out.Rows, &wirepb.Knowledge{Topic: k.Topic, Agent: k.Agent, Weight: k.Weight, Specialisation: k.Specialisation,
+			Credibility: k.Credibility, Prior: k.Prior, Deferred: k.Deferred})
+	}
+	answer.Answer = &wirepb.ReadResponse_Directory{Directory: out}
+	return nil
+}
+
+func bids(b *state.Board, q *wirepb.BidsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	floor := transcript.DefaultFloor()
+	floor.Quorum, floor.Declared, floor.DeferCap = quorumOf(q.Quorum), declaredOf(q.Declared), q.DeferCap
+	given(&floor.DominanceCap, q.DominanceCap)
+	given(&floor.RepetitionCap, q.RepetitionCap)
+	window := floor.Quorum.Window
+	if q.Expertise != nil {
+		expertise := expertiseOf(q.Expertise)
+		floor.Expertise, window = &expertise, max(window, expertise.Window)
+	}
+	room, refused := transcript.Listen(b, q.Desk, q.At, window)
+	if refused != nil {
+		return refused
+	}
+	for _, m := range q.Members {
+		floor.Members = append(floor.Members, transcript.Member{Agent: m.Agent, Threshold: m.Threshold})
+	}
+	if len(q.Members) == 0 {
+		for _, turn := range room.Turns {
+			floor.Members = append(floor.Members, transcript.Member{Agent: turn.Agent})
+		}
+	}
+	all, refused := transcript.Bids(room.Said, floor)
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.BidsAnswer{At: room.At}
+	for _, bid := range all {
+		out.Bids = append(out.Bids, &wirepb.Bid{Agent: bid.Agent, Urge: bid.Urge, Reason: string(bid.Reason)})
+	}
+	if next := transcript.Next(all); next != nil {
+		out.Next = next.Agent
+	}
+	if q.Episode != nil {
+		if refused := episode(b, q, room, floor, all, out); refused != nil {
+			return refused
+		}
+	}
+	answer.Answer = &wirepb.ReadResponse_Bids{Bids: out}
+	return nil
+}
+
+// episode adds what comes next in an episode.
+func episode(b *state.Board, q *wirepb.BidsQuery, room transcript.Room, floor transcript.Floor, all []transcript.Bid, out *wirepb.BidsAnswer) *boardpb.Result {
+	e := transcript.Episode{After: q.Episode.After, Turns: transcript.DefaultTurns}
+	given(&e.Turns, q.Episode.Turns)
+	heard, refused := transcript.Heard(b, q.Desk, e.After, room.At)
+	if refused != nil {
+		return refused
+	}
+	step, refused := e.Next(room.Said, heard, floor, all)
+	if refused != nil {
+		return refused
+	}
+	out.Outcome, out.Next, out.Blind = string(step.Outcome), step.Next, step.Blind
+	return nil
+}

@@ -1,0 +1,53 @@
+package query
+
+import (
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// mayReadKey checks a key that an answer would show although the query did not name it.
+func mayReadKey(b *state.Board, actor *boardpb.Actor, key string) *boardpb.Result {
+	return board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Keys: []string{key}})
+}
+
+func readQueue(b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	progress, refused := board.ProgressOf(b, q.Pattern)
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck}
+	for _, l := range progress.Parked {
+		if mayReadKey(b, actor, l.Key) == nil {
+			shown := state.CloneLease(l)
+			shown.Needs = nil // ten long lists would not fit into an answer
+			out.Parked = append(out.Parked, shown)
+		}
+	}
+	answer.Answer = &wirepb.ReadResponse_Queue{Queue: out}
+	return nil
+}
+
+func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	items, next, refused := board.Results(b, q.Pattern, q.Limit, q.After)
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.ResultsAnswer{Next: next}
+	for _, item := range items {
+		l := item.Lease
+		if item.Result != nil && item.Result.Key != l.Key {
+			if refused := mayReadKey(b, actor, item.Result.Key); refused != nil {
+				return refused
+			}
+		}
+		out.Items = append(out.Items, &wirepb.ItemResult{
+			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
+			Result: item.Result.GetValue(), ResultRef: l.ResultRef, ResultGone: item.ResultGone,
+			Worker: l.Owner, Attempts: l.Attempts, DoneWallMs: l.EndedWallMs, WorkMs: l.EndedTMs - l.AcquiredTMs,
+		})
+	}
+	answer.Answer = &wirepb.ReadResponse_Results{Results: out}
+	return nil
+}

@@ -1,0 +1,101 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// MayRead tells whether the credential of a reader still holds in the View that answers, and reaches
+// what is asked for.
+func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) *boardpb.Result {
+	if actor.GetCredential() == "" {
+		return nil
+	}
+	want := readReach(request)
+	if q := request.GetLoopStatus(); q != nil && view.Board(request.Board) != nil { // it shows the keys that the loop holds
+		loop := view.Board(request.Board).Loop(q.Loop)
+		want.Whole = loop != nil && loop.Principal != state.Principal(actor)
+	}
+	return board.Admit(view.Cluster(), actor, want)
+}
+
+// readReach is what a query touches. What shows more than keys by their names is beyond any keys.
+func readReach(request *wirepb.ReadRequest) board.Reach {
+	keys := func(keys ...string) board.Reach { return board.Reach{Board: request.Board, Keys: keys} }
+	switch q := request.Query.(type) {
+	case *wirepb.ReadRequest_Get:
+		return keys(q.Get.Key)
+	case *wirepb.ReadRequest_History:
+		return keys(q.History.Key)
+	case *wirepb.ReadRequest_Why:
+		return keys(q.Why.Key)
+	case *wirepb.ReadRequest_Content:
+		key, _, _ := strings.Cut(q.Content.Key, "@")
+		return keys(key)
+	case *wirepb.ReadRequest_List:
+		switch {
+		case q.List.Prefix == nil:
+			return keys(q.List.Pattern)
+		case *q.List.Prefix == "":
+			return keys("**")
+		}
+		below := strings.TrimSuffix(*q.List.Prefix, "/")
+		return keys(below, below+"/**")
+	case *wirepb.ReadRequest_Dump:
+		return keys(everythingIf(q.Dump.Namespace))
+	case *wirepb.ReadRequest_Leases:
+		return keys(everythingIf(q.Leases.Pattern))
+	case *wirepb.ReadRequest_Search:
+		return keys(everythingIf(q.Search.Pattern))
+	case *wirepb.ReadRequest_Queue:
+		return keys(q.Queue.Pattern)
+	case *wirepb.ReadRequest_Results:
+		return keys(q.Results.Pattern)
+	case *wirepb.ReadRequest_Diff:
+		return keys(everythingIf(q.Diff.Pattern))
+	case *wirepb.ReadRequest_View:
+		return keys(append(slices.Clone(q.View.Subscribe), q.View.Pinned...)...)
+	case *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_LoopStatus:
+		return keys()
+	}
+	return board.Reach{Board: request.Board, Whole: true}
+}
+
+// everythingIf: many queries take no pattern for all there is.
+func everythingIf(pattern string) string {
+	if pattern == "" {
+		return "**"
+	}
+	return pattern
+}
+
+// MayWatch is MayRead for a watch, which asks again with each View.
+func MayWatch(view *state.View, actor *boardpb.Actor, request *wirepb.WatchRequest) *boardpb.Result {
+	if actor.GetCredential() == "" {
+		return nil
+	}
+	return board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Keys: request.Patterns})
+}
+
+// ShownCluster is the cluster's record as a caller may see it: all credentials are for operators, its own
+// for each, and the sum of a secret for nobody.
+func ShownCluster(view *state.View, actor *boardpb.Actor) *boardpb.ClusterRecord {
+	if len(view.Cluster().Credentials) == 0 {
+		return view.Cluster()
+	}
+	shown := proto.CloneOf(view.Cluster())
+	if !state.ReadsEverything(actor) {
+		shown.Credentials = slices.DeleteFunc(shown.Credentials, func(c *boardpb.Credential) bool { return c.Id != actor.Credential })
+	}
+	for _, c := range shown.Credentials {
+		c.SecretSum = nil
+	}
+	return shown
+}

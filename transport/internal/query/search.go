@@ -1,0 +1,42 @@
+package query
+
+import (
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+const desksPerPage = 1000
+
+func search(b *state.Board, q *wirepb.SearchQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	found, refused := board.Search(b, board.SearchFilter{Pattern: q.Pattern, Text: q.Text, Status: q.Status, Holder: q.Holder,
+		Count: q.Count, OldestFirst: q.OldestFirst, Limit: q.Limit, After: q.After})
+	if refused != nil {
+		return refused
+	}
+	out := &wirepb.SearchAnswer{Total: found.Total, Next: found.Next}
+	for _, m := range found.Rows {
+		row := &wirepb.SearchRow{Key: m.Key, Version: m.Entry.GetVersion(), Author: m.Entry.GetAuthor(), WallMs: m.Entry.GetWallMs(),
+			Summary: m.Entry.GetSummary(), Stalled: m.Stalled}
+		if m.Lease != nil {
+			row.Lease = leaseRow(b, m.LeaseRow)
+		}
+		out.Rows = append(out.Rows, row)
+	}
+	answer.Answer = &wirepb.ReadResponse_Search{Search: out}
+	return nil
+}
+
+func listDesks(b *state.Board, q *wirepb.DesksQuery) *wirepb.DesksAnswer {
+	out := &wirepb.DesksAnswer{}
+	b.Desks(q.After, func(desk string) bool {
+		if len(out.Desks) == desksPerPage {
+			out.Next = out.Desks[desksPerPage-1]
+			return false
+		}
+		out.Desks = append(out.Desks, desk)
+		return true
+	})
+	return out
+}

@@ -1,0 +1,156 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/query"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	exportBytes  = 256 << 10       // of one message, more only if one record is larger
+	exportPinned = 5 * time.Minute // how long an export may hold its View
+	MaxExports   = 4               // at once on one node
+)
+
+// ServeExport streams one board as a View shows it: the head first, then every record. The
+// View does not change under it, so all of them are of one rev, and no more is in memory
+// than one message besides what the board holds anyway.
+func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request *wirepb.ExportRequest,
+	send func(*wirepb.ExportResponse) error) *boardpb.Result {
+	if refused := checkExport(actor, request); refused != nil {
+		return refused
+	}
+	if refused := s.member.NotDraining(); refused != nil {
+		return refused
+	}
+	if refused := s.exports.Enter(); refused != nil {
+		return refused
+	}
+	defer s.exports.Leave()
+	n := s.member.Node.Load()
+	if n == nil {
+		return s.member.NoMember()
+	}
+	view, refused := s.View(ctx, n, node.Consistency{Board: request.Board})
+	if refused != nil {
+		return refused
+	}
+	if refused := board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Whole: true}); refused != nil {
+		return refused
+	}
+	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
+	if refused != nil {
+		return refused
+	}
+	if b.Implicit() {
+		return refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q holds nothing yet", b.Name()), "write to it first")
+	}
+	backup, refused := backupFor(ctx, view, b)
+	if refused != nil {
+		return refused
+	}
+	return s.export(b, backup, send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
+}
+
+func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.Result {
+	if !state.ReadsEverything(actor) {
+		r := refusal.New(boardpb.Code_CODE_FORBIDDEN, "an export takes the role operator or backup", "use a credential with one of these roles")
+		r.Field = "operator"
+		return r
+	}
+	if where := board.UnknownIn(request); where != "" {
+		return refusal.NewerCaller(where)
+	}
+	if request.Board == "" {
+		return refusal.BadField("board", "the request names no board", `name one; "default" exists by itself`)
+	}
+	return nil
+}
+
+// exporter cuts the records of one export into messages.
+type exporter struct {
+	s     *Service
+	send  func(*wirepb.ExportResponse) error
+	over  time.Time
+	holds func() *boardpb.Result // nil while the caller's credential does
+	cut   *boardpb.Result        // why it goes no further
+	page  []*boardpb.SnapshotRecord
+	size  int
+	count uint64
+}
+
+// errCut ends the walk over the board; the reason is in the exporter.
+var errCut = errors.New("the export goes no further")
+
+func (s *Service) export(b *state.Board, backup state.Backup, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
+	x := &exporter{s: s, send: send, holds: holds, over: time.Now().Add(exportPinned)}
+	digest := backup.Digest()
+	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
+		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.Self.Id}}})
+	if err == nil {
+		err = backup.Export(x.add)
+	}
+	if err == nil {
+		err = x.flush()
+	}
+	if err == nil {
+		err = x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_End{End: &wirepb.ExportEnd{Records: x.count}}})
+	}
+	switch {
+	case x.cut != nil:
+		return x.cut
+	case err != nil:
+		return refusal.NotDone("the caller went away: "+err.Error(), "begin anew")
+	}
+	return nil
+}
+
+func (x *exporter) add(r *boardpb.SnapshotRecord) error {
+	n := proto.Size(r)
+	if x.size+n > exportBytes {
+		if err := x.flush(); err != nil {
+			return err
+		}
+	}
+	x.page, x.size = append(x.page, r), x.size+n
+	x.count++
+	return nil
+}
+
+func (x *exporter) flush() error {
+	if len(x.page) == 0 {
+		return nil
+	}
+	full := &wirepb.ExportRecords{Records: x.page}
+	x.page, x.size = nil, 0
+	return x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Records{Records: full}})
+}
+
+func (x *exporter) put(m *wirepb.ExportResponse) error {
+	select {
+	case <-x.s.member.Draining:
+		x.cut = refusal.NotDone("this node is stopping", "begin anew at another node")
+		return errCut
+	default:
+	}
+	if x.cut = x.holds(); x.cut != nil {
+		return errCut
+	}
+	if time.Now().After(x.over) {
+		x.cut = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v", exportPinned),
+			"write it to a faster disk, or nearer to the node")
+		return errCut
+	}
+	return x.send(m)
+}

@@ -1,0 +1,204 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/files"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// hookTime is how long a hook has.
+	hookTime = time.Second
+	// hookRepeats is how often a write of a file is shown to a hook again because the file changed.
+	hookRepeats = 3
+)
+
+// Hooks mirrors transport.Hooks, which documents it. A nil field is no hook.
+type Hooks struct {
+	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
+	AfterRead   func(context.Context, *Exchange) error
+}
+
+// Exchange mirrors transport.Exchange.
+type Exchange struct {
+	Board, Loop, CallID, Operation string
+	Actor                          *boardpb.Actor
+	Message                        proto.Message
+	Texts                          []Text
+}
+
+// Text mirrors transport.Text.
+type Text struct{ At, Text string }
+
+// proposeHooked asks the hook about a command, and proposes it with what it said. A write that
+// changes a part of a file depends on the text it had: if that is another one by then, the hook is
+// asked again, and after hookRepeats it is a conflict.
+func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
+	for n := 0; ; n++ {
+		b, refused := s.boardForHook(ctx, c, n > 0)
+		if refused != nil {
+			return refused, nil
+		}
+		c = proto.CloneOf(c) // what was proposed before is not ours any more
+		c.Hooked = s.askHook(ctx, c, b)
+		c.Hooked.Last = n == hookRepeats
+		r, leader := s.Propose(ctx, c)
+		if c.Hooked.Last || r.Replayed || r.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || r.Field != board.FieldHook {
+			return r, leader
+		}
+	}
+}
+
+// boardForHook is a board as this node has it, or else as it is now; nil if there is none.
+func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, now bool) (*state.Board, *boardpb.Result) {
+	n := s.member.Node.Load()
+	if n == nil {
+		return nil, s.member.NoMember()
+	}
+	view := n.View()
+	if now {
+		var refused *boardpb.Result
+		if view, refused = s.View(ctx, n, node.Consistency{Kind: node.Linearizable, Board: c.Board}); refused != nil {
+			return nil, refused
+		}
+	}
+	return view.Board(c.Board), nil
+}
+
+func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Board) *boardpb.Hooked {
+	if slices.ContainsFunc(c.GetTxn().GetOps(), func(o *boardpb.TxnOp) bool { return editsFile(board.Alone(c, o)) }) {
+		return &boardpb.Hooked{Rejected: "the rules of this node see whole files: in a txn write them with file_create, or edit them by a command alone"}
+	}
+	if c.GetTxn() != nil && board.WritesByFileID(c) {
+		return &boardpb.Hooked{Rejected: "the rules of this node see the paths of files: in a txn name a file by its path, not by its id"}
+	}
+	// A rule about a path must bind a write by id too. The hook sees the path, and is asked again if the file moves.
+	number := board.WrittenFileID(c)
+	h, op := &boardpb.Hooked{Edits: number > 0}, chosen(c)
+	if number > 0 && b != nil {
+		if f := b.File(number); f != nil && !f.Deleted {
+			c, h.FileRev, h.Incarnation = board.WithFilePath(c, f.Path), f.Rev, b.Incarnation()
+		}
+	}
+	said := c.ProtoReflect().Get(op).Message()
+	e := &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: string(op.Name()),
+		Message: said.Interface(), Texts: textsOf(nil, "", said)}
+	f, text, edits := files.Preview(b, c)
+	if edits {
+		e.Texts = append(e.Texts, Text{"file", text})
+		if h.Edits, h.FileRev = true, f.GetRev(); b != nil {
+			h.Incarnation = b.Incarnation()
+		}
+	}
+	ctx, cancel := hookContext(ctx)
+	defer cancel()
+	why, err := s.Hooks.BeforeWrite(ctx, e)
+	if err == nil {
+		err = ctx.Err() // it took too long, whatever it says
+	}
+	if err != nil {
+		s.logger.Warn("a hook failed, so a write is refused", "board", c.Board, "by", c.Actor.Principal, "operation", e.Operation, "error", err)
+		why = "what applies the rules of this node failed or took too long, so nothing was written: the node's log says why"
+	}
+	h.Rejected = refusal.Clip(strings.Join(strings.Fields(strings.ToValidUTF8(why, "")), " "), state.MaxText)
+	return h
+}
+
+// editsFile tells a write of a part of a file. What a txn would make of the file is known only when
+// it is applied, so a hook could not be shown it.
+func editsFile(one *boardpb.Command) bool {
+	return one.GetFileStrReplace() != nil || one.GetFileInsert() != nil || one.GetFileAppend() != nil
+}
+
+// hookContext is the time of a hook. A caller who leaves does not end it: it was asked.
+func hookContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), hookTime)
+}
+
+// tellHook tells the hook what somebody is shown.
+func (s *Service) tellHook(ctx context.Context, e *Exchange) {
+	e.Texts = textsOf(nil, "", e.Message.ProtoReflect())
+	ctx, cancel := hookContext(ctx)
+	defer cancel()
+	if err := s.Hooks.AfterRead(ctx, e); err != nil {
+		s.logger.Error("a hook did not see what was read", "board", e.Board, "by", e.Actor.Principal, "operation", e.Operation, "error", err)
+	}
+}
+
+// chosen is the operation of a command, or what a query asks.
+func chosen(m proto.Message) protoreflect.FieldDescriptor {
+	r := m.ProtoReflect()
+	return r.WhichOneof(r.Descriptor().Oneofs().Get(0))
+}
+
+func operationOf(m proto.Message) string { return string(chosen(m).Name()) }
+
+// textsOf adds the texts of a message, in the order of its fields.
+func textsOf(all []Text, at string, m protoreflect.Message) []Text {
+	fields := m.Descriptor().Fields()
+	for i := range fields.Len() {
+		d := fields.Get(i)
+		if !m.Has(d) {
+			continue
+		}
+		path := at + string(d.Name())
+		if !d.IsList() {
+			all = textOf(all, path, d, m.Get(d))
+			continue
+		}
+		for j := range m.Get(d).List().Len() {
+			all = textOf(all, path+"/"+strconv.Itoa(j), d, m.Get(d).List().Get(j))
+		}
+	}
+	return all
+}
+
+func textOf(all []Text, at string, d protoreflect.FieldDescriptor, v protoreflect.Value) []Text {
+	switch d.Kind() {
+	case protoreflect.MessageKind:
+		return textsOf(all, at+"/", v.Message())
+	case protoreflect.StringKind:
+		return append(all, Text{at, v.String()})
+	case protoreflect.BytesKind:
+		if utf8.Valid(v.Bytes()) { // else it is a hash
+			return append(all, Text{at, plain(v.Bytes())})
+		}
+	}
+	return all
+}
+
+// plain is a JSON document as Text has it, and anything else as it is.
+func plain(value []byte) string {
+	from := json.NewDecoder(bytes.NewReader(value))
+	from.UseNumber()
+	var document any
+	if from.Decode(&document) != nil || from.More() {
+		return string(value)
+	}
+	if text, is := document.(string); is {
+		return text
+	}
+	var out bytes.Buffer
+	to := json.NewEncoder(&out)
+	to.SetEscapeHTML(false)
+	if to.Encode(document) != nil {
+		return string(value)
+	}
+	return strings.TrimSuffix(out.String(), "\n")
+}

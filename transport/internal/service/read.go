@@ -1,0 +1,158 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/phase"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/query"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// Read answers one query. The answer is a pure function of one View: a board at one rev,
+// which the answer names. A refusal is in its failure.
+func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	if refused := s.Enter(); refused != nil {
+		return s.FailedRead(refused)
+	}
+	defer s.inFlight.Leave()
+	want, refused := query.CheckRead(request)
+	if refused != nil {
+		return s.FailedRead(refused)
+	}
+	n := s.member.Node.Load()
+	if n == nil {
+		return s.FailedRead(s.member.NoMember())
+	}
+	view, refused := s.View(ctx, n, want)
+	if refused != nil {
+		return s.FailedRead(refused)
+	}
+	view = s.awaitPhase(ctx, n, actor, request, view)
+	answer := s.ReadView(view, s.member.Leader(), actor, request)
+	matchBackupDigest(ctx, view, actor, answer.GetDescribe())
+	if answer.Failure == nil && request.GetBoards() == nil && s.Hooks.AfterRead != nil {
+		s.tellHook(ctx, &Exchange{Board: request.Board, Actor: actor, Loop: request.Loop, CallID: request.CallId,
+			Operation: operationOf(request), Message: answer})
+	}
+	return answer
+}
+
+// ReadView answers a query from a View, and notes what it shows.
+func (s *Service) ReadView(view *state.View, leader *wirepb.Leader, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	answer := &wirepb.ReadResponse{NodeId: s.member.Self.Id, Leader: leader, TMs: view.T(), WallMs: view.Wall()}
+	if request.GetBoards() != nil {
+		if answer.Failure = board.Holds(view.Cluster(), actor); answer.Failure == nil {
+			answer.Answer = &wirepb.ReadResponse_Boards{Boards: query.BoardsAnswer(view, actor)}
+		}
+		return s.fitRead(answer)
+	}
+	refused := query.MayRead(view, actor, request)
+	if refused != nil {
+		answer.Failure = refused
+		return answer
+	}
+	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
+	if refused == nil {
+		answer.Rev, answer.Incarnation = b.Rev(), b.Incarnation()
+		answer.Ended = board.EndedFor(b, request.Loop, state.Principal(actor))
+		b, refused = board.AsOf(b, request.AtRev)
+	}
+	if refused == nil && request.Execution != "" {
+		b = b.In(request.Execution)
+	}
+	if refused == nil {
+		answer.Rev = b.Rev()
+		if refused = query.Answer(b, actor, request, answer); b.Lack() > 0 {
+			refused, answer.Answer = board.Reached(b), nil
+		}
+	}
+	if refused != nil {
+		answer.Failure = refused
+	}
+	if answer = s.fitRead(answer); answer.Failure == nil {
+		s.readAnswer(b, actor, request, answer)
+	}
+	return answer
+}
+
+// View gets a View that satisfies the consistency asked for. The node below tries again
+// while there is time; it waits for a leader and a majority at most limits.UnavailableAfter.
+func (s *Service) View(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
+	began := time.Now()
+	want.Within = limits.UnavailableAfter // no context of its own: a read that passes at once needs no timer
+	view, err := n.Read(ctx, want)
+	if want.Kind == node.Linearizable && err == nil {
+		s.metrics.Fenced(time.Since(began))
+	}
+	if err != nil {
+		r := refusal.ResultOf(err)
+		r.Proposed = boardpb.Proposed_PROPOSED_NO // a read leaves nothing behind
+		return nil, r
+	}
+	return view, nil
+}
+
+// awaitPhase waits, where the caller asked for it, until a phase that is another's is completed
+// or the time is up, also for a role that may read it before. It goes on from the View that the
+// read began with, by what this node applies.
+func (s *Service) awaitPhase(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest, view *state.View) *state.View {
+	q, ok := request.Query.(*wirepb.ReadRequest_Phase)
+	if !ok || q.Phase.GetWaitMs() == 0 || request.AtRev > 0 { // what was will not be completed
+		return view
+	}
+	shows := func(view *state.View) *state.Board {
+		b := view.Board(request.Board)
+		if b != nil && request.Execution != "" {
+			b = b.In(request.Execution) // what an ended one left is not waited for
+		}
+		return b
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(q.Phase.WaitMs)*time.Millisecond)
+	defer cancel()
+	for {
+		changed := n.Changed()
+		if newest := n.View(); newest.Applied() > view.Applied() {
+			view = newest
+		}
+		b := shows(view)
+		if b == nil || request.Incarnation != "" && b.Incarnation() != request.Incarnation {
+			return view
+		}
+		if row, refused := phase.Read(b, actor, q.Phase.Phase); refused != nil || !row.Foreign || b.Ended() {
+			return view
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return view
+		}
+	}
+}
+
+// fitRead answers the answer to a query, or the refusal that is said instead of one that is
+// too large to send.
+func (s *Service) fitRead(answer *wirepb.ReadResponse) *wirepb.ReadResponse {
+	size := proto.Size(answer)
+	if size <= limits.MaxAnswerBytes {
+		return answer
+	}
+	r := refusal.New(boardpb.Code_CODE_TOO_LARGE,
+		fmt.Sprintf("the answer has %d bytes; at most %d can be sent", size, limits.MaxAnswerBytes), "ask for less at once")
+	r.Got, r.Limit, r.Field, r.Rev = uint64(size), limits.MaxAnswerBytes, "answer", answer.Rev
+	return s.FailedRead(r)
+}
+
+// FailedRead wraps a refusal as the answer to a query.
+func (s *Service) FailedRead(r *boardpb.Result) *wirepb.ReadResponse {
+	return &wirepb.ReadResponse{Failure: r, Leader: s.member.Leader(), NodeId: s.member.Self.Id}
+}

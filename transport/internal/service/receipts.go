@@ -1,0 +1,356 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	wirepb "raftboard/transport/pb"
+)
+
+const receiptsEvery = time.Second // between two commands of this node for one board
+
+// receipts gathers who was shown what others wrote, at the node that showed it (SPEC F-26):
+// in memory, so that no read waits for it, and for a second, so that a thousand reads are one
+// command. Of each board it holds a bounded number of different reads; how many did not fit,
+// or were in a command whose outcome is not known, goes along with the next command. A node
+// that is killed takes what it gathered within the last second with it, uncounted.
+type receipts struct {
+	mu      sync.Mutex
+	pending map[boardID]*reads
+	wake    chan struct{} // holds one when something is pending
+}
+
+type boardID struct{ name, incarnation string }
+
+// reads are those of one board: rows in the order of each one's first read.
+type reads struct {
+	rows    []*boardpb.Receipt
+	find    map[readKey]*boardpb.Receipt
+	dropped uint64
+}
+
+type readKey struct {
+	principal, loop, ref, author string
+	detect                       bool
+}
+
+func newReceipts() *receipts {
+	return &receipts{pending: map[boardID]*reads{}, wake: make(chan struct{}, 1)}
+}
+
+// shown is one version, or one earlier grant, that was sent to somebody.
+type shown struct {
+	ref     string // without a number
+	version uint64
+	author  string
+	detect  bool // it was not sent: of a phase was asked whether a write would meet a conflict
+}
+
+// take notes what was sent to a reader. What it wrote itself is no read of another's.
+func (r *receipts) take(on boardID, reader, loop string, all []shown) {
+	if len(all) == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.of(on)
+	for _, one := range all {
+		key := readKey{reader, loop, one.ref, one.author, one.detect}
+		row := p.find[key]
+		switch {
+		case row != nil:
+			row.Count++
+			row.HighestVersion, row.LowestVersion = max(row.HighestVersion, one.version), min(row.LowestVersion, one.version)
+		case len(p.rows) == state.MaxReceipts:
+			p.dropped++
+		default:
+			row = &boardpb.Receipt{Principal: reader, Loop: loop, Ref: one.ref, HighestVersion: one.version,
+				LowestVersion: one.version, Count: 1, Author: one.author, Detect: one.detect}
+			p.rows, p.find[key] = append(p.rows, row), row
+		}
+	}
+	r.ring()
+}
+
+func (r *receipts) of(on boardID) *reads {
+	p := r.pending[on]
+	if p == nil {
+		p = &reads{find: map[readKey]*boardpb.Receipt{}}
+		r.pending[on] = p
+	}
+	return p
+}
+
+func (r *receipts) ring() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// RunReceipts proposes what was gathered until ctx ends, at most once a second.
+func (s *Service) RunReceipts(ctx context.Context) {
+	for {
+		select {
+		case <-s.receipts.wake:
+		case <-ctx.Done():
+			return
+		}
+		if !limits.Pause(ctx, receiptsEvery) {
+			return
+		}
+		s.FlushReceipts(ctx)
+	}
+}
+
+// FlushReceipts proposes what was gathered, each board's once. What is not known to have been applied
+// counts as dropped; a board that is gone, or closed, takes nothing any more.
+func (s *Service) FlushReceipts(ctx context.Context) {
+	r := s.receipts
+	r.mu.Lock()
+	all := r.pending
+	r.pending = map[boardID]*reads{}
+	r.mu.Unlock()
+	r.send(ctx, all, s.proposeReceipts)
+}
+
+// flushLoop is FlushReceipts for a board on which a loop has read, so that its wait does not report what it has just seen.
+func (r *receipts) flushLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
+	own := map[boardID]*reads{}
+	r.mu.Lock()
+	for on, p := range r.pending {
+		if on.name == name && slices.ContainsFunc(p.rows, func(row *boardpb.Receipt) bool { return row.Loop == loop }) {
+			own[on] = p
+			delete(r.pending, on)
+		}
+	}
+	r.mu.Unlock()
+	r.send(ctx, own, propose)
+}
+
+func (r *receipts) send(ctx context.Context, all map[boardID]*reads, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
+	boards := make([]boardID, 0, len(all))
+	for on := range all {
+		boards = append(boards, on)
+	}
+	slices.SortFunc(boards, func(a, b boardID) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.incarnation, b.incarnation))
+	})
+	for _, on := range boards {
+		p := all[on]
+		result := propose(ctx, &boardpb.Command{Board: on.name, Incarnation: on.incarnation, Actor: board.SystemActor(),
+			Op: &boardpb.Command_Receipts{Receipts: &boardpb.Receipts{Receipts: p.rows, Dropped: p.dropped}}})
+		switch {
+		case result.Outcome == boardpb.Outcome_OUTCOME_OK:
+		case result.Code == boardpb.Code_CODE_NOT_FOUND, result.Code == boardpb.Code_CODE_RESET,
+			result.Code == boardpb.Code_CODE_STOPPING:
+		default:
+			r.lose(on, p)
+		}
+	}
+}
+
+// lose counts what was in a command, to be told with the next one.
+func (r *receipts) lose(on boardID, p *reads) {
+	n := p.dropped
+	for _, row := range p.rows {
+		n += row.Count
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.of(on).dropped += n
+	r.ring()
+}
+
+// proposeReceipts carries receipts to whoever leads, as any command.
+func (s *Service) proposeReceipts(ctx context.Context, c *boardpb.Command) *boardpb.Result {
+	r, _ := s.Propose(ctx, c)
+	return r
+}
+
+// wasRead is called for everything that shows somebody what others may have written. A closed
+// board stays as it is.
+func (s *Service) wasRead(b *state.Board, actor *boardpb.Actor, loop string, all ...shown) {
+	if len(all) == 0 || b == nil || b.Closed() {
+		return
+	}
+	me := state.Principal(actor)
+	others := all[:0]
+	for _, one := range all {
+		if one.author != me && one.author != "" && one.version > 0 {
+			others = append(others, one)
+		}
+	}
+	s.receipts.take(boardID{b.Name(), b.Incarnation()}, me, loop, others)
+}
+
+// readAnswer notes what the answer to a query shows.
+func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, answer *wirepb.ReadResponse) {
+	loop := request.Loop
+	var all []shown
+	switch a := answer.Answer.(type) {
+	case *wirepb.ReadResponse_Content:
+		all = showingContent(b, request.GetContent().GetKey(), a.Content)
+	case *wirepb.ReadResponse_Get:
+		all = showing(a.Get.Entry)
+	case *wirepb.ReadResponse_History:
+		all = showing(a.History.Entries...)
+	case *wirepb.ReadResponse_Dump:
+		all = showing(a.Dump.Entries...)
+	case *wirepb.ReadResponse_Results:
+		for _, item := range a.Results.Items {
+			all = append(all, showing(b.EntryByRef(item.ResultRef))...)
+		}
+	case *wirepb.ReadResponse_Diff:
+		for _, d := range a.Diff.Items {
+			all = append(all, showing(d.Before, d.After)...)
+		}
+	case *wirepb.ReadResponse_Phase:
+		all = showingPhase(a.Phase.Phase.GetId(), a.Phase.Data)
+	case *wirepb.ReadResponse_Phases:
+		for _, row := range a.Phases.Phases {
+			all = append(all, showingPhase(row.Phase.GetId(), row.Data)...)
+		}
+	case *wirepb.ReadResponse_Detect:
+		if q := request.GetDetect(); a.Detect.VersionCurrent > 0 && !a.Detect.NotReady {
+			all = showingPhase(q.Phase, b.PhaseData(q.Phase, a.Detect.VersionCurrent))
+			for i := range all {
+				all[i].detect = true
+			}
+		}
+	case *wirepb.ReadResponse_Conflicts:
+		for _, c := range a.Conflicts.Conflicts {
+			if len(c.Current) > 0 {
+				all = append(all, showingPhase(c.Phase, b.PhaseData(c.Phase, c.CurrentVersion))...)
+			}
+		}
+	case *wirepb.ReadResponse_Project:
+		for _, row := range a.Project.Rows {
+			all = append(all, showingMessages(row.Message)...)
+		}
+	case *wirepb.ReadResponse_Citation:
+		if a.Citation.Row != nil {
+			all = append(all, showingMessages(a.Citation.Row.Message)...)
+		}
+	case *wirepb.ReadResponse_Plan:
+		if a.Plan.Text != "" {
+			for _, n := range a.Plan.Messages {
+				all = append(all, showingMessages(b.Message(n).GetMessage())...)
+			}
+		}
+	case *wirepb.ReadResponse_Delta:
+		for _, row := range a.Delta.Rows {
+			all = append(all, showingMessages(row.Message)...)
+		}
+	case *wirepb.ReadResponse_Threads:
+		for _, row := range a.Threads.Threads {
+			all = append(all, showingMessages(b.Message(row.Root).GetMessage())...)
+		}
+	case *wirepb.ReadResponse_View:
+		for _, text := range a.View.Shown {
+			if ref, why := state.ParseRef(text); why == "" {
+				all = append(all, showing(b.EntryAt(ref.Key, ref.Number))...)
+			}
+		}
+	}
+	if b.Loop(loop).GetPrincipal() != state.Principal(actor) {
+		loop = "" // the caller states it; whose it is, the board knows
+	}
+	s.wasRead(b, actor, loop, all...)
+}
+
+// ReadResult notes what the answer to a command shows: the value that is in the way of a
+// write, the item that was claimed, and what earlier holders of it left behind.
+func (s *Service) ReadResult(ctx context.Context, c *boardpb.Command, r *boardpb.Result) {
+	all := showingResult(r, nil)
+	if s.Hooks.AfterRead != nil && (len(all) > 0 || c.GetFileView() != nil && r.Outcome == boardpb.Outcome_OUTCOME_OK) {
+		s.tellHook(ctx, &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: operationOf(c), Message: r})
+	}
+	if n := s.member.Node.Load(); len(all) > 0 && n != nil {
+		s.wasRead(n.View().Board(c.Board), c.Actor, c.Loop, all...)
+	}
+}
+
+func showingResult(r *boardpb.Result, all []shown) []shown {
+	if _, file := state.FileOf(r.Key); file {
+		return all // what was viewed is in the log already
+	}
+	if id, phase := state.PhaseOf(r.Key); phase {
+		return append(all, showingPhase(id, &boardpb.PhaseData{Version: r.Version, Author: r.Author, Data: r.Value})...)
+	}
+	if len(r.Value) > 0 {
+		all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: r.Key}.String(), version: r.Version, author: r.Author})
+	}
+	for _, p := range r.Previous {
+		all = append(all, shown{ref: state.Ref{Kind: state.RefLease, Key: r.Key}.String(), version: p.Generation, author: p.Owner})
+	}
+	for _, one := range r.Results {
+		all = showingResult(one, all)
+	}
+	return all
+}
+
+// ReadMessage notes what a message of a watch shows, which is nothing without values.
+func (s *Service) ReadMessage(ctx context.Context, n *node.Node, name string, actor *boardpb.Actor, m *wirepb.WatchResponse) {
+	if s.Hooks.AfterRead != nil && (m.GetEntry() != nil || m.GetEvents() != nil) {
+		s.tellHook(ctx, &Exchange{Board: name, Actor: actor, Operation: "watch", Message: m})
+	}
+	b := n.View().Board(name)
+	switch m := m.Message.(type) {
+	case *wirepb.WatchResponse_Entry:
+		s.wasRead(b, actor, "", showing(m.Entry)...)
+	case *wirepb.WatchResponse_Events:
+		var all []shown
+		for _, e := range m.Events.Events {
+			all = append(all, showing(e.Entry)...)
+		}
+		s.wasRead(b, actor, "", all...)
+	}
+}
+
+// showingContent are the versions or items that a content shows a part of.
+func showingContent(b *state.Board, text string, a *wirepb.ContentAnswer) (all []shown) {
+	ref, why := state.ParseRef(text)
+	if why != "" || a.LastVersion == 0 {
+		return nil
+	}
+	if ref.Kind == state.RefFile {
+		return []shown{{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: a.LastVersion, author: a.Author}}
+	}
+	k := b.Key(ref.Key)
+	return showing(k.Versions()[k.Find(a.FirstVersion):k.Find(a.LastVersion+1)]...)
+}
+
+// showingPhase is a version of a phase that was sent with its data.
+func showingPhase(id string, d *boardpb.PhaseData) []shown {
+	if d == nil || len(d.Data) == 0 {
+		return nil
+	}
+	return []shown{{ref: state.Ref{Kind: state.RefPhase, Key: id}.String(), version: d.Version, author: d.Author}}
+}
+
+// showing are versions that were sent with what they say.
+func showing(entries ...*boardpb.Entry) (all []shown) {
+	for _, e := range entries {
+		if e != nil && !e.Deleted && len(e.Value) > 0 {
+			all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author})
+		}
+	}
+	return all
+}
+
+// showingMessages are messages that were sent with what they say.
+func showingMessages(messages ...*boardpb.Message) (all []shown) {
+	for _, m := range messages {
+		all = append(all, shown{ref: state.MessageKey(m.Sequence), version: 1, author: m.Author.GetId()})
+	}
+	return all
+}

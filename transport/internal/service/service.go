@@ -1,0 +1,278 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/planted"
+	"raftboard/node"
+	"raftboard/transport/internal/auth"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/refusal"
+	"raftboard/transport/metrics"
+	wirepb "raftboard/transport/pb"
+)
+
+// leaderLink carries a command to the leader, and returns its result and whom that node takes for the leader.
+type leaderLink interface {
+	Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader)
+}
+
+// Service is the one service layer: (context, actor, typed request) to Result. Every face
+// (the session, the unary doubles, the HTTP gateway) is a thin adapter over it and adds
+// no rule of its own.
+type Service struct {
+	member   *member.Local
+	forward  leaderLink
+	Hooks    Hooks
+	metrics  *metrics.Metrics
+	logger   hclog.Logger
+	receipts *receipts
+	held     *heldCalls
+
+	inFlight, exports, heldGate *limits.Gate
+}
+
+// New returns a service that admits calls through inFlight.
+func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.Gate, m *metrics.Metrics, logger hclog.Logger) *Service {
+	return &Service{member: local, forward: forward, Hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
+		inFlight: inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld)}
+}
+
+// WaitForLeader is the longest pause between two tries to find who leads.
+const WaitForLeader = 100 * time.Millisecond
+
+// Apply proposes one command for a caller and answers its Result, or that it was not done,
+// or that this is not known. It waits for a leader and a majority at most limits.UnavailableAfter,
+// and never longer than the context; a claim that may wait for its keys takes as long as that.
+func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
+	c := request.GetCommand()
+	var answer *wirepb.ApplyResponse
+	if WaitOf(c) > 0 {
+		answer = s.applyWaiting(ctx, actor, c)
+	} else if c.MayRunAsJob() {
+		answer = s.applyJob(ctx, actor, c, nil)
+	} else {
+		r, leader := s.applyNow(ctx, actor, c)
+		answer = s.Applied(s.Told(ctx, c, r), leader)
+	}
+	s.ReadResult(ctx, c, answer.Result)
+	return answer
+}
+
+// applyNow answers what a command comes to at once. Its call is in flight until then.
+func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
+	if refused := s.Enter(); refused != nil {
+		return refused, nil
+	}
+	defer s.inFlight.Leave()
+	if refused := CheckFromClient(c); refused != nil {
+		return refused, nil
+	}
+	c.Actor = actor
+	if c.GetFileWait().GetResume() {
+		s.receipts.flushLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
+	}
+	hooked := s.Hooks.BeforeWrite != nil && board.Says(c)
+	if n := s.member.Node.Load(); n == nil || !n.IsLeader() || hooked { // where it is proposed it is checked as well
+		if refused := fsm.Check(c); refused != nil {
+			return refused, nil
+		}
+	}
+	if hooked {
+		return s.proposeHooked(ctx, c)
+	}
+	return s.Propose(ctx, c)
+}
+
+// Enter lets a call in while the server is open and not overrun.
+func (s *Service) Enter() *boardpb.Result {
+	if refused := s.member.NotDraining(); refused != nil {
+		return refused
+	}
+	return s.inFlight.Enter()
+}
+
+// Leave ends a call that enter let in.
+func (s *Service) Leave() { s.inFlight.Leave() }
+
+// CheckFromClient refuses what only a server may put into a command.
+func CheckFromClient(c *boardpb.Command) *boardpb.Result {
+	if c.GetActor() != nil {
+		return refusal.BadField("command.actor", "the command names an actor; only the server does, from the credential (C11)",
+			"leave actor unset")
+	}
+	if c.GetHooked() != nil {
+		return refusal.BadField("command.hooked", "the command says what hooks made of it; only the server does", "leave hooked unset")
+	}
+	if c.GetReceipts() != nil {
+		return ofTheNodes()
+	}
+	return checkFromOutside(c, limits.MaxRequestBytes)
+}
+
+const maxAddedBytes = 2048 // by the first node: an actor of two names and some roles, and what hooks said
+
+// CheckForwarded refuses what no node sends: a command without the actor that the first
+// node resolved, or with one that no credential can give, or larger than one that a client
+// may send and what a node adds. Receipts alone are a node's own.
+func CheckForwarded(c *boardpb.Command) *boardpb.Result {
+	if r := checkFromOutside(c, limits.MaxRequestBytes+maxAddedBytes); r != nil {
+		return r
+	}
+	actor := c.GetActor()
+	if c.GetReceipts() != nil && actor.GetPrincipal() == board.SystemActor().Principal && actor.ActingFor == "" {
+		return nil // what another node showed its readers
+	}
+	if why := state.CheckName(actor.GetPrincipal()); why != "" && actor.GetPrincipal() != auth.NodeOperator {
+		return refusal.BadField("command.actor", "the forwarded command's principal "+why, "")
+	}
+	if actor.ActingFor != "" {
+		if why := state.CheckName(actor.ActingFor); why != "" {
+			return refusal.BadField("command.actor", "whom the forwarded command's principal acts for: "+why, "")
+		}
+	}
+	for _, role := range actor.Roles {
+		if _, known := boardpb.Role_name[int32(role)]; !known || role == boardpb.Role_ROLE_UNSPECIFIED {
+			return refusal.BadField("command.actor", fmt.Sprintf("the forwarded command's actor has role %d, which is none", role), "")
+		}
+	}
+	return nil
+}
+
+func ofTheNodes() *boardpb.Result {
+	return refusal.New(boardpb.Code_CODE_FORBIDDEN, "this command is proposed by the nodes themselves",
+		"use the Cluster service (raftboard node …)")
+}
+
+// checkFromOutside refuses what nobody may send to a leader, be it a client or the node
+// that a client asked.
+func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
+	if c == nil {
+		return refusal.BadField("command", "the request holds no command", "send one command")
+	}
+	if c.Entropy != 0 {
+		return refusal.BadField("command.entropy", "the command brings its own entropy; the leader puts it in", "leave entropy unset")
+	}
+	switch c.Op.(type) {
+	case *boardpb.Command_Lead, *boardpb.Command_Tick, *boardpb.Command_Level,
+		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop:
+		return ofTheNodes()
+	}
+	if size := proto.Size(c); size > most {
+		r := refusal.New(boardpb.Code_CODE_TOO_LARGE,
+			fmt.Sprintf("the command has %d bytes; at most %d are taken", size, most), "send less in one command")
+		r.Got, r.Limit, r.Field = uint64(size), uint64(most), "command"
+		return r
+	}
+	return nil
+}
+
+// Propose carries a command whose actor is resolved to whoever leads: here, or one hop
+// away. A command that was not done is tried again, at the next leader if need be, while
+// there is time: an election then costs its callers a pause and no error.
+func (s *Service) Propose(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
+	if until, bounded := ctx.Deadline(); !bounded || time.Until(until) > ProposeWithin() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, ProposeWithin())
+		defer cancel()
+	}
+	r, leader := s.proposeOnce(ctx, c)
+	return s.ProposeAgain(ctx, c, r, leader)
+}
+
+func ProposeWithin() time.Duration {
+	if planted.Bug("M35") { // the bug: as long as it takes
+		return time.Hour
+	}
+	return limits.UnavailableAfter
+}
+
+// ProposeAgain goes on after a try that came to r. The context has a deadline.
+func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *boardpb.Result, leader *wirepb.Leader) (
+	*boardpb.Result, *wirepb.Leader) {
+	for refusal.WasNotDone(r) {
+		// A try that the end of the call cuts short would turn this definite answer into "unknown".
+		rest := pauseAfter(r)
+		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || !limits.Pause(ctx, rest) {
+			break
+		}
+		r, leader = s.proposeOnce(ctx, c)
+	}
+	return r, leader
+}
+
+// pauseAfter is how long a command that was not done rests before it is tried again: as
+// long as it takes to find a new leader, and longer when the answer asks for that, as a
+// leader does that has too much to do.
+func pauseAfter(r *boardpb.Result) time.Duration {
+	d := WaitForLeader/2 + rand.N(WaitForLeader/2)
+	if r.RetryAfterMs > refusal.RetryAfterMs { // more than every answer of this kind says
+		d += time.Duration(r.RetryAfterMs) * time.Millisecond
+	}
+	return d
+}
+
+func (s *Service) proposeOnce(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
+	n := s.member.Node.Load()
+	if n == nil {
+		return s.member.NoMember(), nil
+	}
+	if n.IsLeader() {
+		return s.proposeHere(ctx, n, c), nil
+	}
+	leader, term := n.Leader()
+	if leader == "" || leader == s.member.Self.Id {
+		return refusal.NotDone("no leader is known: an election is under way, or this node cannot reach a majority",
+			"repeat it, also at another node"), nil
+	}
+	s.metrics.Forwarded()
+	return s.forward.Forward(ctx, leader, term, c)
+}
+
+func (s *Service) proposeHere(ctx context.Context, n *node.Node, c *boardpb.Command) *boardpb.Result {
+	began := time.Now()
+	r, err := n.Propose(ctx, c)
+	if err != nil {
+		return refusal.ResultOf(err)
+	}
+	s.metrics.Committed(time.Since(began))
+	return r
+}
+
+// Applied wraps a Result, if it is not too large to send, with who answered and who leads.
+func (s *Service) Applied(r *boardpb.Result, leader *wirepb.Leader) *wirepb.ApplyResponse {
+	if leader == nil {
+		leader = s.member.Leader()
+	}
+	return &wirepb.ApplyResponse{Result: limits.FitResult(r), Leader: leader, NodeId: s.member.Self.Id}
+}
+
+// Survives does what it is given, and answers for it if it panics.
+func (s *Service) Survives(do func() *boardpb.Result) (r *boardpb.Result) {
+	defer func() {
+		if p := recover(); p != nil {
+			r = s.Panicked(p, debug.Stack())
+		}
+	}()
+	return do()
+}
+
+// Panicked answers a call whose handling panicked, and says where in the log.
+func (s *Service) Panicked(p any, stack []byte) *boardpb.Result {
+	s.logger.Error("a call panicked", "panic", p, "stack", string(stack))
+	r := refusal.New(boardpb.Code_CODE_INTERNAL, "the call failed inside the server", "see the log of this node")
+	r.Proposed = boardpb.Proposed_PROPOSED_UNKNOWN
+	return r
+}

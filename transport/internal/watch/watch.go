@@ -1,0 +1,489 @@
+package watch
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/planted"
+	"raftboard/node"
+	"raftboard/transport/internal/limits"
+	"raftboard/transport/internal/member"
+	"raftboard/transport/internal/query"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	bookmarkEvery   = 30 * time.Second // on an idle stream; promised are 60 s
+	watchEvents     = 256              // events of one message, more only within one rev
+	watchBytes      = 64 << 10         // of one message, more only within one rev
+	snapshotPinned  = 5 * time.Minute  // how long a snapshot may hold its View
+	aheadWait       = 5 * time.Second  // for a start above this node's head
+	snapshotPerPage = 256
+)
+
+// watchService is what watches need of the service: fenced views, read receipts, and recovery from panics.
+type watchService interface {
+	View(context.Context, *node.Node, node.Consistency) (*state.View, *boardpb.Result)
+	ReadMessage(ctx context.Context, n *node.Node, board string, actor *boardpb.Actor, m *wirepb.WatchResponse)
+	Survives(func() *boardpb.Result) *boardpb.Result
+}
+
+// Hub serves all watches of one node.
+type Hub struct {
+	Member   *member.Local
+	Service  watchService
+	Metrics  interface{ Dropped() }
+	Watchers *limits.Gate // watches with a stream of their own
+	Together *limits.Gate // watches on shared streams
+	Shared   *limits.Gate // those streams
+
+	bells    bells
+	tellings tellings
+}
+
+// watch is one watcher: a cursor over the feed of a board, which is replicated state, so
+// it works on any node and needs nobody's leave. The feed is read at the pace of the stream, which
+// has a small buffer; a reader that takes nothing out of it for limits.SlowAfter is cut off
+// and told the rev to resume from.
+type watch struct {
+	hub     *Hub
+	node    *node.Node
+	actor   *boardpb.Actor
+	request *wirepb.WatchRequest
+	name    string // of the board
+	query   *board.EventQuery
+	values  bool
+
+	incarnation string
+	next        uint64 // the lowest rev not yet read
+
+	send   func(context.Context, *Sending) error
+	cursor atomic.Uint64 // the lowest rev the stream has not taken
+
+	joined <-chan struct{}                       // others go on with this one; nil if none can
+	admit  func(context.Context) *boardpb.Result // takes them in
+}
+
+// outlet is a stream that takes one message after the other, and a timer that runs while it takes one.
+type outlet struct {
+	turn chan struct{} // holds one while a message is taken
+	send func(*Sending) error
+	slow *time.Timer
+}
+
+func newOutlet(send func(*Sending) error) *outlet {
+	o := &outlet{turn: make(chan struct{}, 1), send: send, slow: time.NewTimer(limits.SlowAfter)}
+	o.slow.Stop()
+	return o
+}
+
+func (o *outlet) put(ctx context.Context, m *Sending) error {
+	select {
+	case o.turn <- struct{}{}:
+		defer func() { <-o.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	o.slow.Reset(limits.SlowAfter)
+	defer o.slow.Stop()
+	return o.send(m)
+}
+
+// ServeWatch runs one watch until it is cancelled or cut off. send writes to the stream
+// and is called from one goroutine. The Result it answers says why the watch ended; its rev
+// is where to resume. Nil means the caller went away.
+func (s *Hub) ServeWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest,
+	send func(*Sending) error) *boardpb.Result {
+	if refused := s.Member.NotDraining(); refused != nil {
+		return refused
+	}
+	if refused := s.Watchers.Enter(); refused != nil {
+		return refused
+	}
+	defer s.Watchers.Leave()
+	w, first, refused := s.openWatch(ctx, actor, request)
+	if refused != nil {
+		return refused
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	out, ended := newOutlet(send), make(chan *boardpb.Result, 1)
+	w.send = out.put
+	go func() { ended <- w.feed(ctx, func(ctx context.Context) *boardpb.Result { return w.run(ctx, first) }) }()
+	select {
+	case cut := <-ended:
+		return cut
+	case <-out.slow.C: // the feed waits for the stream, which ends with this call
+		r := s.tooSlow("resume from the rev named, and read faster")
+		r.Rev = w.cursor.Load()
+		return r
+	}
+}
+
+func (s *Hub) tooSlow(hint string) *boardpb.Result {
+	s.Metrics.Dropped()
+	return refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the reader took nothing for %v and its buffer is full", limits.SlowAfter), hint)
+}
+
+// feed does the work of a watch, and says why it ended: to the reader too, if it keeps up. Only who
+// does not wait for the stream can end it, so this is a goroutine of its own, and the call's sleeps.
+func (w *watch) feed(ctx context.Context, run func(context.Context) *boardpb.Result) (cut *boardpb.Result) {
+	switch cut = w.hub.Service.Survives(func() *boardpb.Result { return run(ctx) }); {
+	case cut == nil:
+	case cut.Code == boardpb.Code_CODE_SLOW_READER:
+		w.hub.Metrics.Dropped()
+	default:
+		w.put(ctx, cutOf(cut))
+	}
+	return cut
+}
+
+// openWatch checks a request and finds where it begins. The View is the one to begin with.
+func (s *Hub) openWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest) (*watch, *state.View, *boardpb.Result) {
+	n := s.Member.Node.Load()
+	if n == nil {
+		return nil, nil, s.Member.NoMember()
+	}
+	view := n.View()
+	likely := view.Board(request.Board)
+	if likely == nil {
+		likely = view.Board(state.DefaultBoard) // the patterns are checked alike for every board
+	}
+	if _, refused := watchQuery(likely, request); refused != nil {
+		return nil, nil, refused
+	}
+	var refused *boardpb.Result
+	switch start := request.Start.(type) {
+	case *wirepb.WatchRequest_FromRev:
+		if b := view.Board(request.Board); b == nil || start.FromRev > b.Rev()+1 {
+			view, refused = s.viewAhead(ctx, n, request, start.FromRev)
+		}
+	case *wirepb.WatchRequest_Snapshot, *wirepb.WatchRequest_Now:
+		view, refused = s.Service.View(ctx, n, node.Consistency{Board: request.Board})
+	default:
+		return nil, nil, refusal.BadField("start", "a watch needs a start: from_rev, snapshot or now", "give one of them")
+	}
+	if refused != nil {
+		return nil, nil, refused
+	}
+	if refused := query.MayWatch(view, actor, request); refused != nil {
+		return nil, nil, refused
+	}
+	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
+	if refused != nil {
+		return nil, nil, refused
+	}
+	query, refused := watchQuery(b, request)
+	if refused != nil {
+		return nil, nil, refused
+	}
+	w := &watch{
+		hub: s, node: n, actor: actor, request: request, name: request.Board, query: query, values: request.IncludeValues,
+		incarnation: b.Incarnation(), next: b.Rev() + 1,
+	}
+	if from, given := request.Start.(*wirepb.WatchRequest_FromRev); given {
+		w.next = max(from.FromRev, 1)
+		if planted.Bug("M16a") && w.next > 1 { // the bug: one late
+			w.next++
+		}
+		if planted.Bug("M16b") && w.next > 1 { // the bug: one early
+			w.next--
+		}
+		if refused := w.retained(b); refused != nil {
+			return nil, nil, refused
+		}
+	}
+	w.cursor.Store(w.next)
+	return w, view, nil
+}
+
+// watchQuery checks what was asked for, before anything is subscribed to (TRIALS T-54).
+func watchQuery(b *state.Board, request *wirepb.WatchRequest) (*board.EventQuery, *boardpb.Result) {
+	if len(request.Patterns) == 0 {
+		return nil, refusal.BadField("patterns", "a watch names no patterns", `give at least one; "**" is everything`)
+	}
+	return board.NewEventQuery(b, board.EventFilter{Kinds: request.Kinds, Patterns: request.Patterns, To: request.To,
+		Execution: request.Execution})
+}
+
+// viewAhead waits for a start above this node's head: a fence shows whether the cluster
+// has that rev, and by then this node has it too.
+func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.WatchRequest, from uint64) (*state.View, *boardpb.Result) {
+	ctx, cancel := context.WithTimeout(ctx, aheadWait)
+	defer cancel()
+	view, refused := s.Service.View(ctx, n, node.Consistency{Board: request.Board})
+	if refused != nil {
+		r := refusal.New(boardpb.Code_CODE_READ_TIMEOUT,
+			fmt.Sprintf("rev %d is not here yet, and the cluster could not be asked: %s", from, refused.Message),
+			"watch at another node")
+		r.RetryAfterMs = refusal.RetryAfterMs
+		return nil, r
+	}
+	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
+	if refused != nil {
+		return nil, refused // a rev of another incarnation is not ahead, it is of something else
+	}
+	if from > b.Rev()+1 {
+		r := refusal.BadField("from_rev", fmt.Sprintf("from_rev is %d, the board is at rev %d", from, b.Rev()),
+			fmt.Sprintf("the highest start is %d, which waits for the next event", b.Rev()+1))
+		r.Rev, r.Incarnation = b.Rev(), b.Incarnation()
+		return nil, r
+	}
+	return view, nil
+}
+
+// run tells a watcher what is there, says that this is all, and goes on with what comes.
+func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
+	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.hub.Member.Self.Id,
+		Unmatched: w.query.Unmatched()}
+	if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Opened{Opened: opened}}); cut != nil {
+		return cut
+	}
+	if w.request.GetSnapshot() {
+		if cut := w.snapshot(ctx, view.Board(w.name).In(w.request.Execution)); cut != nil {
+			return cut
+		}
+	}
+	if _, cut := w.catchUp(ctx); cut != nil {
+		return cut
+	}
+	w.subscribe()
+	if cut := w.put(ctx, bookmark(w.next-1)); cut != nil {
+		return cut
+	}
+	return w.follow(ctx)
+}
+
+// follow tells a watcher what happens until something ends the watch. While it waits it holds no old state.
+func (w *watch) follow(ctx context.Context) *boardpb.Result {
+	bell := w.hub.bells.enter(w.name, w.node.View())
+	defer w.hub.bells.leave(w.name, bell)
+	idle, age := time.NewTimer(bookmarkEvery), time.NewTimer(limits.StreamAge)
+	defer idle.Stop()
+	defer age.Stop()
+	for {
+		changed := bell.changed()
+		if planted.Bug("M17") { // nothing wakes a watcher for what is only appended
+			soon := make(chan struct{})
+			time.AfterFunc(20*time.Millisecond, func() { close(soon) })
+			changed = soon
+		}
+		progress, cut := w.catchUp(ctx)
+		if cut != nil {
+			return cut
+		}
+		if progress {
+			idle.Reset(bookmarkEvery)
+		}
+		select {
+		case <-changed:
+		case <-w.joined:
+			if cut := w.admit(ctx); cut != nil {
+				return cut
+			}
+		case <-idle.C:
+			if cut := w.put(ctx, bookmark(w.next-1)); cut != nil {
+				return cut
+			}
+			idle.Reset(bookmarkEvery)
+		case <-age.C:
+			return w.cut(boardpb.Code_CODE_UNAVAILABLE, "the watch is old; open it anew, so that load spreads")
+		case <-w.hub.Member.Draining:
+			return w.cut(boardpb.Code_CODE_UNAVAILABLE, "this node is stopping")
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// subscribe is where a watcher that is pushed to would be added to the list, when the history is
+// told. Here a cursor goes on by itself, and there is nothing to do.
+func (w *watch) subscribe() {
+	planted.Point("feed-subscribe")
+	if planted.Bug("M19") { // the bug: it goes on from where the board is by now
+		w.next = max(w.next, w.node.View().Board(w.name).Rev()+1)
+	}
+}
+
+// catchUp sends all that this node has and the watcher does not. It says
+// whether it sent something.
+func (w *watch) catchUp(ctx context.Context) (progress bool, cut *boardpb.Result) {
+	for {
+		b, cut := w.current()
+		if cut != nil || b.Rev() < w.next {
+			return progress, cut
+		}
+		sent, cut := w.tell(ctx, b)
+		if progress = progress || sent; cut != nil {
+			return progress, cut
+		}
+	}
+}
+
+// upTo sends all that a board has and the watcher does not.
+func (w *watch) upTo(ctx context.Context, b *state.Board) (cut *boardpb.Result) {
+	for cut == nil && w.next <= b.Rev() {
+		_, cut = w.tell(ctx, b)
+	}
+	return cut
+}
+
+// tell sends a message of what a board has and the watcher does not, if any of it matches.
+func (w *watch) tell(ctx context.Context, b *state.Board) (sent bool, cut *boardpb.Result) {
+	page, next, compacted := w.page(b)
+	if compacted != nil {
+		return false, compacted
+	}
+	w.next = next
+	if len(page) == 0 {
+		return false, nil
+	}
+	m := together(page)
+	if next > b.Rev() {
+		m = m.live()
+	}
+	cut = w.hand(ctx, m)
+	return cut == nil, cut
+}
+
+// current answers the board as this node has it now, if it still is the one that is watched.
+func (w *watch) current() (*state.Board, *boardpb.Result) {
+	view := w.node.View()
+	if planted.Bug("M17") { // the bug: what is appended is told
+		if ahead, ok := planted.Noted(w.node).(*state.View); ok && ahead.Applied() > view.Applied() {
+			view = ahead
+		}
+	}
+	if refused := query.MayWatch(view, w.actor, w.request); refused != nil {
+		refused.Rev = w.next
+		return nil, refused
+	}
+	b := view.Board(w.name)
+	if b == nil {
+		return nil, w.cut(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q was deleted", w.name))
+	}
+	if w.incarnation == "" {
+		w.incarnation = b.Incarnation() // the default board came to be with its first write
+	}
+	if b.Incarnation() != w.incarnation {
+		r := query.ResetTo(b)
+		return nil, r
+	}
+	return b, nil
+}
+
+// page collects matching events from next on, whole revs only, and the rev to go on from.
+func (w *watch) page(b *state.Board) (page []*telling, next uint64, compacted *boardpb.Result) {
+	next = b.Rev() + 1
+	var bytes int
+	var last uint64
+	oldest := b.Events(w.next, 0, w.query.Notes(), func(e *boardpb.Event) bool {
+		full := len(page) >= watchEvents || bytes >= watchBytes
+		if full && e.Rev != last {
+			next = e.Rev
+			return false
+		}
+		if !w.query.Match(e) {
+			return true
+		}
+		var entry *boardpb.Entry
+		if w.values && hasValue(e) {
+			entry = b.EntryAt(e.Key, e.Version)
+		}
+		m := w.hub.tellings.of(e, entry, w.values)
+		page, last = append(page, m), e.Rev
+		bytes += m.bytes.Len()
+		return true
+	})
+	if w.next < oldest {
+		if planted.Bug("M18") { // the bug: nobody hears of what is gone
+			w.next = oldest
+			return w.page(b)
+		}
+		return nil, 0, w.compacted(b, oldest)
+	}
+	return page, next, nil
+}
+
+// hasValue says whether an event stored a version that may be shown with it.
+func hasValue(e *boardpb.Event) bool {
+	switch e.Kind {
+	case boardpb.Kind_KIND_SET, boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_POST:
+		return e.Version != 0
+	}
+	return false
+}
+
+// retained refuses a start whose events are no longer all there.
+func (w *watch) retained(b *state.Board) *boardpb.Result {
+	if oldest := w.query.OldestRev(b); w.next < oldest {
+		if planted.Bug("M18") {
+			w.next = oldest
+			return nil
+		}
+		return w.compacted(b, oldest)
+	}
+	return nil
+}
+
+func (w *watch) compacted(b *state.Board, oldest uint64) *boardpb.Result {
+	r := refusal.New(boardpb.Code_CODE_COMPACTED,
+		fmt.Sprintf("events of rev %d are no longer kept; the oldest rev that is complete is %d", w.next, oldest),
+		"watch with a snapshot, which begins at the present state")
+	r.OldestRev, r.Rev, r.Incarnation = oldest, w.next, b.Incarnation()
+	return r
+}
+
+// put is hand for a message that is for this watcher only.
+func (w *watch) put(ctx context.Context, m *wirepb.WatchResponse) *boardpb.Result {
+	return w.hand(ctx, &Sending{WatchResponse: m})
+}
+
+// hand gives a message to the stream. One that is gone ends the watch, with an empty Result, which
+// nobody reads.
+func (w *watch) hand(ctx context.Context, m *Sending) *boardpb.Result {
+	planted.Point("feed-send")
+	if err := w.send(ctx, m); err != nil || ctx.Err() != nil {
+		return &boardpb.Result{}
+	}
+	w.cursor.Store(resumeAfter(m.WatchResponse, w.cursor.Load()))
+	if w.values {
+		w.hub.Service.ReadMessage(ctx, w.node, w.name, w.actor, m.WatchResponse)
+	}
+	return nil
+}
+
+// cut ends a watch with a reason and the rev to resume from.
+func (w *watch) cut(code boardpb.Code, message string) *boardpb.Result {
+	r := refusal.New(code, message, "watch again from the rev named, at any node")
+	r.Rev, r.Incarnation = w.next, w.incarnation
+	if code == boardpb.Code_CODE_UNAVAILABLE {
+		r.Proposed, r.RetryAfterMs = boardpb.Proposed_PROPOSED_NO, refusal.RetryAfterMs
+	}
+	return r
+}
+
+func bookmark(rev uint64) *wirepb.WatchResponse {
+	return &wirepb.WatchResponse{Live: true, Message: &wirepb.WatchResponse_Bookmark{Bookmark: &wirepb.Bookmark{Rev: rev}}}
+}
+
+func cutOf(why *boardpb.Result) *wirepb.WatchResponse {
+	return &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Cut{Cut: why}}
+}
+
+// resumeAfter is where a reader resumes that took m as its last message.
+func resumeAfter(m *wirepb.WatchResponse, before uint64) uint64 {
+	switch m := m.Message.(type) {
+	case *wirepb.WatchResponse_Events:
+		return m.Events.Events[len(m.Events.Events)-1].Event.Rev + 1
+	case *wirepb.WatchResponse_Bookmark:
+		return m.Bookmark.Rev + 1
+	}
+	return before
+}

@@ -1,0 +1,250 @@
+package wire
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+
+	"raftboard/transport/certs"
+	"raftboard/transport/internal/limits"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// expiryNotice is how long before its end a certificate is warned about.
+	expiryNotice = 14 * 24 * time.Hour
+	expirySaid   = 24 * time.Hour // how often that stands in the log
+	troubleSaid  = 5 * time.Second
+
+	peerPing     = 20 * time.Second // of an idle link; servers allow one every 10 s
+	PeerPingWait = 10 * time.Second
+	peerDialWait = 2 * time.Second
+)
+
+// Wire is how connections of this node are made and taken: over the network, and with TLS if the
+// node has a certificate. Then only nodes get an answer on the Raft port and from the Peer service.
+type Wire struct {
+	dial     func(ctx context.Context, addr string) (net.Conn, error)
+	Files    *certs.Files // nil: plaintext
+	logger   hclog.Logger
+	troubles rate.Sometimes
+	expiring rate.Sometimes
+}
+
+// New warns at once if the certificate ends soon. Without files, connections are plaintext.
+func New(dial func(context.Context, string) (net.Conn, error), files *certs.Files, logger hclog.Logger) *Wire {
+	w := &Wire{dial: dial, Files: files, logger: logger.Named("tls"),
+		troubles: rate.Sometimes{First: 3, Interval: troubleSaid}, expiring: rate.Sometimes{First: 1, Interval: expirySaid}}
+	w.Reloaded(false, nil)
+	return w
+}
+
+// Named warns where others are told to dial a host that the certificate does not have.
+func (w *Wire) Named(addrs ...string) {
+	for _, addr := range addrs {
+		host, _, err := net.SplitHostPort(addr)
+		if err == nil && w.Files != nil {
+			err = w.Files.Names(host)
+		}
+		if err != nil {
+			w.logger.Warn("other nodes will refuse this one: its certificate lacks the host they are told to dial", "addr", addr, "error", err)
+		}
+	}
+}
+
+// Keep follows the files until ctx ends.
+func (w *Wire) Keep(ctx context.Context) {
+	said := ""
+	w.Files.Keep(ctx, func(changed bool, err error) {
+		if err != nil && err.Error() == said {
+			return // as before
+		}
+		said = fmt.Sprint(err)
+		w.Reloaded(changed, err)
+	})
+}
+
+// Reloaded says what became of a look at the files, and whether the certificate ends soon.
+func (w *Wire) Reloaded(changed bool, err error) {
+	switch {
+	case err != nil:
+		w.logger.Warn("the certificate files make no sense as they are; what was read before stays in use", "error", err)
+	case changed:
+		w.logger.Info("new certificates are in use from the next connection on", "expires", w.Files.Expires())
+	}
+	if warning := w.Warning(); warning != "" {
+		w.expiring.Do(func() { w.logger.Warn(warning) })
+	}
+}
+
+// Warning says that the own certificate ends soon; "" if it does not.
+func (w *Wire) Warning() string {
+	ends := w.Expires()
+	if ends.IsZero() || time.Until(ends) > expiryNotice {
+		return ""
+	}
+	return fmt.Sprintf("the certificate of this node expires at %s: replace --tls-cert and --tls-key, no restart is needed",
+		ends.UTC().Format(time.RFC3339))
+}
+
+// Expires is when the own certificate ends; zero without TLS.
+func (w *Wire) Expires() time.Time {
+	if w.Files == nil {
+		return time.Time{}
+	}
+	return w.Files.Expires()
+}
+
+// Trouble notes a connection that came to nothing for a reason somebody can mend.
+func (w *Wire) Trouble(what, addr string, err error) {
+	w.troubles.Do(func() { w.logger.Warn(what, "addr", addr, "error", err) })
+}
+
+// GrpcPort is what the gRPC port answers with.
+func (w *Wire) GrpcPort() credentials.TransportCredentials {
+	return certs.Server(w.Files, func(from net.Addr, err error) { w.Trouble("refused a connection to the gRPC port", from.String(), err) })
+}
+
+// toPeer is what the gRPC port of another node is dialled with.
+func (w *Wire) toPeer(addr string) credentials.TransportCredentials {
+	var config func() (*tls.Config, error)
+	if w.Files != nil {
+		config = func() (*tls.Config, error) { return w.Files.Dialling(""), nil }
+	}
+	return certs.Client(config, func(err error) { w.Trouble("cannot speak to another node", addr, err) })
+}
+
+// Peer makes a connection that connects by itself and tries again soon. With TLS the node there must
+// have a certificate for the host in addr.
+func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
+		grpc.WithTransportCredentials(w.toPeer(addr)),
+		grpc.WithContextDialer(w.dial),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(limits.MaxMessageBytes), grpc.MaxCallSendMsgSize(limits.MaxMessageBytes)),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{
+			Time: peerPing, Timeout: PeerPingWait, PermitWithoutStream: true,
+		}),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff: backoff.Config{
+				BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second,
+			},
+			MinConnectTimeout: peerDialWait,
+		}),
+		grpc.WithDisableServiceConfig(),
+	)...)
+}
+
+// DialRaft connects to the Raft port of another node.
+func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := w.dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	conn = certs.Look(conn, w.Files != nil, false)
+	if w.Files == nil {
+		return conn, nil
+	}
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	secure := tls.Client(conn, w.Files.Dialling(host))
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return raftConn{secure}, nil
+}
+
+// TakeRaft begins a connection to the own Raft port. Whoever shows no node's certificate has heard
+// nothing of ours by the time that fails.
+func (w *Wire) TakeRaft(conn net.Conn) (net.Conn, error) {
+	conn = certs.Look(conn, w.Files != nil, true)
+	if w.Files == nil {
+		return conn, nil
+	}
+	if err := conn.SetDeadline(time.Now().Add(limits.HandshakeTimeout)); err != nil {
+		return nil, err
+	}
+	secure := tls.Server(conn, w.Files.NodePort())
+	return raftConn{secure}, secure.Handshake()
+}
+
+// raftConn closes without a farewell, which would wait for a peer that takes nothing. Raft's own
+// messages have lengths, so nobody can cut one short.
+type raftConn struct{ *tls.Conn }
+
+func (c raftConn) Close() error { return c.NetConn().Close() }
+
+// admit refuses calls of the Peer service to everybody but nodes, before anything in them is
+// looked at.
+func (w *Wire) admit(ctx context.Context, method string) error {
+	if w.Files == nil || !strings.HasPrefix(method, "/"+wirepb.Peer_ServiceDesc.ServiceName+"/") || certs.IsNode(ctx) {
+		return nil
+	}
+	shown := "no certificate"
+	if c := certs.Certificate(ctx); c != nil {
+		shown = "one that is good for clients only"
+	}
+	return status.Error(codes.PermissionDenied, "the Peer service is for nodes, which show a certificate that is good for servers; the caller has shown "+shown)
+}
+
+func (w *Wire) AdmitUnary(ctx context.Context, request any, call *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+	if err := w.admit(ctx, call.FullMethod); err != nil {
+		return nil, err
+	}
+	return next(ctx, request)
+}
+
+func (w *Wire) AdmitStream(server any, stream grpc.ServerStream, call *grpc.StreamServerInfo, next grpc.StreamHandler) error {
+	if err := w.admit(stream.Context(), call.FullMethod); err != nil {
+		return err
+	}
+	return next(server, stream)
+}
+
+// Advertised is the address that others are told to dial. A name stays a name: it may resolve differently on other
+// machines, and differently tomorrow.
+func (w *Wire) Advertised(configured, listenAddr string, listener net.Listener) string {
+	host, port, _ := net.SplitHostPort(cmp.Or(configured, listenAddr))
+	boundHost, boundPort, _ := net.SplitHostPort(listener.Addr().String())
+	onlyIPCertified := w.Files != nil && w.Files.Names(host) != nil && w.Files.Names(boundHost) == nil
+	if configured == "" && (Wildcard(listenAddr) || onlyIPCertified) {
+		host = boundHost
+	}
+	if configured == "" || port == "0" {
+		port = boundPort
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// Wildcard reports whether an address stands for all interfaces. Whoever dials it reaches their own machine.
+func Wildcard(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	return err == nil && (host == "" || net.ParseIP(host).IsUnspecified())
+}
+
+// Loopback says whether only this machine reaches the host. A name is resolved nowhere:
+// only "localhost" is believed.
+func Loopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
+	ip := net.ParseIP(host)
+	return ip != nil && ip.IsLoopback()
+}
