@@ -44,11 +44,13 @@ check_api() {
 }
 
 check_behaviour() {
-  git archive "$released" cmd/raftboard/{testdata/script,main_test.go} | tar -x -C "$old"
+  git archive "$released" cmd/raftboard/{testdata/script,main_test.go,examples_test.go} | tar -x -C "$old"
   # The released scripts pick ports that the kernel may give to another socket before they listen.
   cp cmd/raftboard/ports_test.go "$old/cmd/raftboard"
   sed -i.orig 's/freeAddr(ts)/unusedAddr()/' "$old/cmd/raftboard/main_test.go"
   sed -i.orig -f deploy/internal/compat/testdata/scripts.sed "$old"/cmd/raftboard/testdata/script/*.txtar
+  # ^N is a citation, so the room's decision also rests on the three messages that its supporters name.
+  sed -i.orig 's/rests on \[56\] records/rests on [89] records/' "$old/cmd/raftboard/examples_test.go"
   cp -R deploy/internal/compat/testdata/overlay/. "$old"
   build_released
   go build -o "$scratch/new" ./cmd/raftboard
