@@ -28,7 +28,6 @@ func (a *app) archiveCommand() *cobra.Command {
 		examples: [2]string{`raftboard transcript archive march.jsonl`, `raftboard transcript archive --desk ops --through 5000 --dry-run`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if !dryRun && (len(args) == 0 || userfile.IsStdout(args[0])) {
 				return exitcode.Usagef("raftboard transcript archive FILE", "name a new file: the messages must be on disk before they are freed")
 			}

@@ -20,11 +20,6 @@ import (
 	"raftboard/internal/jsonform"
 )
 
-// auditCommands show what was done to phases, and the phases as one document.
-func (a *app) auditCommands() []*cobra.Command {
-	return []*cobra.Command{a.phaseAuditCommand(), a.phaseExportCommand()}
-}
-
 func (a *app) phaseAuditCommand() *cobra.Command {
 	var after uint64
 	var to string
@@ -42,7 +37,6 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 			return cobra.MaximumNArgs(1)(cmd, args)
 		},
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if toStdout(args) {
 				at := slices.Index(args, userfile.Standard)
 				to, args = userfile.Standard, slices.Delete(args, at, at+1)
@@ -148,15 +142,11 @@ func (a *app) phaseExportCommand() *cobra.Command {
 		long:     "The audit is a file of its own: raftboard phase audit --to.",
 		examples: [2]string{`raftboard phase export`, `raftboard phase export --to blackboard.json --as supervisor`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			a.claimStdout(to)
 			var document jsonform.Object
 			var rev uint64
+			var err error
 			if definitions {
 				document, rev, err = a.phaseDefinitions(ctx, b, atRev)
 			} else {
@@ -182,7 +172,7 @@ func (a *app) phaseExportCommand() *cobra.Command {
 				return err
 			}
 			return a.out.Print(render.View{Object: render.Obj("file", to, "rev", rev), Names: []string{to}, Text: fmt.Sprintf("saved %s  rev %d", to, rev)})
-		}})
+		})})
 	c.Flags().StringVar(&to, "to", "", "write it to this file instead of standard output")
 	c.Flags().BoolVar(&definitions, "definitions", false, "only what phase define @FILE reads; as YAML with -o yaml")
 	a.atRevFlag(c, &atRev)

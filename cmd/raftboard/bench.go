@@ -72,7 +72,6 @@ func (a *app) bench(ctx context.Context, o bench.Options) error {
 		return exitcode.Usagef("raftboard bench --help", "%v", err)
 	}
 	if o.Endpoints != nil {
-		defer a.close()
 		c, err := a.connect(ctx)
 		if err != nil {
 			return err
@@ -84,12 +83,7 @@ func (a *app) bench(ctx context.Context, o bench.Options) error {
 		o.As, o.Token, o.TokenFile = cmp.Or(you.ActingFor, you.Principal), a.g.token, a.g.tokenFile
 		a.warn("the load goes to %s", strings.Join(o.Endpoints, ", "))
 	}
-	shown := !a.g.quiet && a.stderrTerminal
-	o.Progress = func(what string) {
-		if shown {
-			fmt.Fprintf(a.stderr, "\r\x1b[K%s", what)
-		}
-	}
+	o.Progress = a.showProgress
 	rows, err := bench.Run(ctx, o)
 	o.Progress("")
 	if len(rows) > 0 {

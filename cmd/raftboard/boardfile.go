@@ -26,7 +26,6 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 			`raftboard board snapshot apollo | jq -r 'select(.entry.key == "plan") | .value'`},
 		args: cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			b, err := a.boardOf(ctx, args)
 			if err != nil {
 				return err
@@ -68,7 +67,7 @@ func (a *app) saveExport(ctx context.Context, b *client.Board, path string) erro
 
 // closeBoard cannot be undone, so it saves the open board first. The final state then replaces that copy.
 // Standard output can be written only once, which must be after the last write to the board.
-func (a *app) closeBoard(ctx context.Context, c *conn, name, path string) error {
+func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string) error {
 	var head client.Exported
 	export, toFile := exportOf(ctx, c.Board(name), &head), !userfile.IsStdout(path)
 	if toFile {
@@ -111,7 +110,6 @@ func (a *app) boardCloseCommand() *cobra.Command {
 				return err
 			}
 			a.claimStdout(to)
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -134,7 +132,7 @@ func (a *app) boardStopCommand() *cobra.Command {
 			if ok, err := a.confirm(yes, "stop board "+args[0]+": it will take no writes"); !ok {
 				return err
 			}
-			return a.admin(ctx, "stopped board "+args[0], func(c *conn) (*boardpb.Result, error) { return c.CloseBoard(ctx, args[0]) })
+			return a.admin(ctx, "stopped board "+args[0], func(c *client.Client) (*boardpb.Result, error) { return c.CloseBoard(ctx, args[0]) })
 		}})
 	yes.declare(c.Flags())
 	c.ValidArgsFunction = a.completeBoards
@@ -149,7 +147,7 @@ func (a *app) boardForkCommand() *cobra.Command {
 		examples: [2]string{`raftboard board fork apollo retry`, `raftboard board fork apollo retry --at-rev 41`},
 		args:     cobra.ExactArgs(2),
 		run: func(ctx context.Context, args []string) error {
-			return a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *conn) (*boardpb.Result, error) {
+			return a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *client.Client) (*boardpb.Result, error) {
 				return c.ForkBoard(ctx, args[0], args[1], at)
 			})
 		}})

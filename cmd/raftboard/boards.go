@@ -85,7 +85,7 @@ func (a *app) boardCreateCommand() *cobra.Command {
 					return err
 				}
 			}
-			return a.admin(ctx, "created board "+args[0], func(c *conn) (*boardpb.Result, error) {
+			return a.admin(ctx, "created board "+args[0], func(c *client.Client) (*boardpb.Result, error) {
 				return c.CreateBoard(ctx, args[0], settings)
 			})
 		}})
@@ -94,8 +94,7 @@ func (a *app) boardCreateCommand() *cobra.Command {
 }
 
 // admin sends a command about boards and prints its answer.
-func (a *app) admin(ctx context.Context, did string, send func(*conn) (*boardpb.Result, error)) error {
-	defer a.close()
+func (a *app) admin(ctx context.Context, did string, send func(*client.Client) (*boardpb.Result, error)) error {
 	c, err := a.connect(ctx)
 	if err != nil {
 		return err
@@ -112,7 +111,6 @@ func (a *app) boardListCommand() *cobra.Command {
 		examples: [2]string{`raftboard board list`, `raftboard board list -o name`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -142,8 +140,12 @@ func boardTable(rows []*wirepb.BoardRow) *render.Table {
 	return t
 }
 
-// describe reads a board's head.
-func (a *app) describe(ctx context.Context, b *client.Board) (*wirepb.DescribeAnswer, error) {
+// describe reads the head of the board of -b.
+func (a *app) describe(ctx context.Context) (*wirepb.DescribeAnswer, error) {
+	b, err := a.board(ctx)
+	if err != nil {
+		return nil, err
+	}
 	answer, _, err := b.Describe(ctx, a.reading())
 	return answer, refused(err)
 }
@@ -161,12 +163,10 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 		examples: [2]string{`raftboard board describe`, `raftboard board describe apollo -o yaml`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.boardOf(ctx, args)
-			if err != nil {
+			if _, err := a.boardOf(ctx, args); err != nil {
 				return err
 			}
-			answer, err := a.describe(ctx, b)
+			answer, err := a.describe(ctx)
 			if err != nil {
 				return err
 			}
@@ -215,20 +215,15 @@ func (a *app) schemaCommand() *cobra.Command {
 			if tools && prompt {
 				return exitcode.Usagef("leave out one of them", "--prompt and --tools exclude each other")
 			}
-			if tools {
-				return a.printTools(ctx)
-			}
-			defer a.close()
 			if prompt {
 				return a.printPrompt(ctx, schemaPrompt)
 			}
-			b, err := a.board(ctx)
+			answer, err := a.describe(ctx)
 			if err != nil {
 				return err
 			}
-			answer, err := a.describe(ctx, b)
-			if err != nil {
-				return err
+			if tools {
+				return a.printTools(answer.GetHead().GetSettings())
 			}
 			s := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
 			var names []string
@@ -243,21 +238,12 @@ func (a *app) schemaCommand() *cobra.Command {
 	return c
 }
 
-func (a *app) printTools(ctx context.Context) error {
-	defer a.close()
-	b, err := a.board(ctx)
-	if err != nil {
-		return err
-	}
-	answer, err := a.describe(ctx, b)
-	if err != nil {
-		return err
-	}
+func (a *app) printTools(settings *boardpb.BoardSettings) error {
 	tools, err := toolset.NewCatalog().Select("")
 	if err != nil {
 		return refused(err)
 	}
-	raw, err := json.MarshalIndent(tools.OfferedBy(answer.GetHead().GetSettings()), "", "  ")
+	raw, err := json.MarshalIndent(tools.OfferedBy(settings), "", "  ")
 	if err != nil {
 		return err
 	}
@@ -276,15 +262,10 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 		examples: [2]string{`raftboard board settings -b apollo`, `raftboard board settings -b apollo max_value_bytes=131072`},
 		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if schema != "" && len(args) > 0 {
 				return exitcode.Usagef("leave out one of them", "--schema and NAME=VALUE exclude each other")
 			}
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
-			answer, err := a.describe(ctx, b)
+			answer, err := a.describe(ctx)
 			if err != nil {
 				return err
 			}
@@ -300,7 +281,7 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 			if err := changeSettings(settings, args); err != nil {
 				return err
 			}
-			return a.admin(ctx, "changed the settings of board "+a.g.board, func(c *conn) (*boardpb.Result, error) {
+			return a.admin(ctx, "changed the settings of board "+a.g.board, func(c *client.Client) (*boardpb.Result, error) {
 				return c.SetBoard(ctx, a.g.board, settings, answer.GetHead().GetSettingsVersion())
 			})
 		}})
@@ -324,7 +305,7 @@ func (a *app) boardCompactCommand() *cobra.Command {
 				return err
 			}
 			return a.admin(ctx, fmt.Sprintf("compacted board %s before rev %d", a.g.board, before),
-				func(c *conn) (*boardpb.Result, error) {
+				func(c *client.Client) (*boardpb.Result, error) {
 					return c.CompactBoard(ctx, a.g.board, before)
 				})
 		}})
@@ -342,7 +323,7 @@ func (a *app) boardDeleteCommand() *cobra.Command {
 			if ok, err := a.confirm(yes, "delete board "+args[0]+" with all it holds"); !ok {
 				return err
 			}
-			return a.admin(ctx, "deleted board "+args[0], func(c *conn) (*boardpb.Result, error) {
+			return a.admin(ctx, "deleted board "+args[0], func(c *client.Client) (*boardpb.Result, error) {
 				return c.DeleteBoard(ctx, args[0])
 			})
 		}})

@@ -35,7 +35,6 @@ func (a *app) claimsCommand() *cobra.Command {
 		examples: [2]string{`raftboard claims -w`, `raftboard claims 'claims/*' --expiring 30s`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if c.Flags().Changed("expiring") && f.expiring <= 0 {
 				return exitcode.Usagef("--expiring 30s", "--expiring %v must be above zero", f.expiring)
 			}
@@ -46,7 +45,7 @@ func (a *app) claimsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			pattern := append(args, "")[0]
+			pattern := first(args)
 			for {
 				if err := a.claims(ctx, b, pattern, f); err != nil || !f.watch {
 					return a.withinKeys(ctx, "claims", args, err)
@@ -168,10 +167,7 @@ func countsLine(counts map[string]int) string {
 	for _, status := range slices.Sorted(maps.Keys(counts)) {
 		total, parts = total+counts[status], append(parts, fmt.Sprintf("%d %s", counts[status], status))
 	}
-	if total == 1 {
-		return "1 item: " + parts[0]
-	}
-	return fmt.Sprintf("%d items: %s", total, strings.Join(parts, ", "))
+	return countOf(total, "item") + ": " + strings.Join(parts, ", ")
 }
 
 // mentionUnclaimed keeps a table without claims from reading as a board without work. It is only a

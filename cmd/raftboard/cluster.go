@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sort"
@@ -32,7 +33,6 @@ func (a *app) statusCommand() *cobra.Command {
 		examples: [2]string{`raftboard status`, `raftboard status --check --local`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			for {
 				err := a.status(ctx, f)
 				if err != nil || !f.watch {
@@ -135,10 +135,7 @@ func statusTitle(s *wirepb.StatusResponse) string {
 		}
 		up = max(up, n.GetUptimeMs())
 	}
-	name := s.GetClusterName()
-	if name == "" {
-		name = s.GetClusterId()
-	}
+	name := cmp.Or(s.GetClusterName(), s.GetClusterId())
 	voters := fmt.Sprintf("%d/%d voters   can lose %d", answering, s.GetVoters(), s.GetCanLose())
 	if len(s.GetNodes()) < int(s.GetVoters()) { // with --local
 		voters = fmt.Sprintf("%d voters, others not asked", s.GetVoters())

@@ -28,7 +28,6 @@ func (a *app) complete(cmd *cobra.Command, ask func(context.Context) ([]string, 
 	a.g.quiet, a.g.timeout = true, completionTime
 	ctx, cancel := context.WithTimeout(context.Background(), completionTime)
 	defer cancel()
-	defer a.close()
 	out, err := ask(ctx)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

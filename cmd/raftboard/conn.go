@@ -17,9 +17,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// conn is a command's way to the cluster.
-type conn struct{ *client.Client }
-
 // connectWithin bounds the search for a node that accepts a connection.
 const connectWithin = 3 * time.Second
 
@@ -29,7 +26,7 @@ const noLeader = 4 * time.Second
 
 // connect finds out who calls and whether any node can be reached at all: a command that can go
 // nowhere says so at once, with the cause for each address, instead of trying until its timeout.
-func (a *app) connect(ctx context.Context) (*conn, error) {
+func (a *app) connect(ctx context.Context) (*client.Client, error) {
 	if a.conn != nil {
 		return a.conn, nil
 	}
@@ -44,7 +41,7 @@ func (a *app) connect(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.conn = &conn{c}
+	a.conn = c
 	return a.conn, nil
 }
 
@@ -166,6 +163,17 @@ func (a *app) board(ctx context.Context) (*client.Board, error) {
 		return c.BoardOf(a.g.board, a.g.incarnation), nil
 	}
 	return c.Board(a.g.board), nil
+}
+
+// onBoard connects before it runs a command. A command that checks its input first asks for the board itself.
+func (a *app) onBoard(run func(context.Context, *client.Board, []string) error) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		b, err := a.board(ctx)
+		if err != nil {
+			return err
+		}
+		return run(ctx, b, args)
+	}
 }
 
 // apply sends one command under an idempotency key, in the loop of --loop if there is one. A

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -88,11 +89,11 @@ func (a *app) setCommand() *cobra.Command {
 			`raftboard set draft @draft.md --text --if-version 5`},
 		args: cobra.RangeArgs(1, 2),
 		run: func(ctx context.Context, args []string) error {
-			raw, err := value.read(a, args[1:])
+			raw, err := value.read(a.in, args[1:])
 			if err != nil {
 				return err
 			}
-			return a.writeAsHolder(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
+			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
 				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.of(args[0]), Source: source,
 				ForClaim: lease.forClaim(), Cites: cites, Summary: summary}}})
 		}})
@@ -117,11 +118,11 @@ func (a *app) appendCommand() *cobra.Command {
 			`echo "two lines" | raftboard append findings/log - --text`},
 		args: cobra.RangeArgs(1, 2),
 		run: func(ctx context.Context, args []string) error {
-			raw, err := value.read(a, args[1:])
+			raw, err := value.read(a.in, args[1:])
 			if err != nil {
 				return err
 			}
-			return a.writeAsHolder(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
+			return a.write(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
 				Value:      raw,
 				Generation: lease.of(args[0]), Source: source, ForClaim: lease.forClaim(), Cites: cites, Summary: summary,
 				Unique: unique}}})
@@ -143,7 +144,7 @@ func (a *app) deleteCommand() *cobra.Command {
 		examples: [2]string{`raftboard delete results/worker-1/old`, `raftboard delete draft --if-version 7`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			return a.writeAsHolder(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
+			return a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
 				IfVersion: version, Generation: lease.of(args[0])}}})
 		}})
 	lease.declare(c.Flags())
@@ -152,26 +153,24 @@ func (a *app) deleteCommand() *cobra.Command {
 	return c
 }
 
-// writeAsHolder is write under the leases of --loop.
-func (a *app) writeAsHolder(ctx context.Context, did string, cmd *boardpb.Command) error {
-	defer a.close()
+// write sends a change of one key under the leases of --loop, and prints its answer.
+func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error {
 	if err := a.fillGenerations(ctx, cmd); err != nil {
 		return err
 	}
-	return a.write(ctx, did, cmd)
-}
-
-// write sends a change of one key and prints its answer.
-func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error {
-	defer a.close()
 	send := a.apply
-	if generationOf(cmd) != 0 {
+	if cmp.Or(cmd.GetSet().GetGeneration(), cmd.GetAppend().GetGeneration(), cmd.GetDelete().GetGeneration()) != 0 {
 		send = a.applyInLoop
 	}
 	r, err := send(ctx, cmd)
 	if err != nil {
 		return err
 	}
+	return a.printWrite(did, cmd, r)
+}
+
+// printWrite prints the answer to a change of one key.
+func (a *app) printWrite(did string, cmd *boardpb.Command, r *boardpb.Result) error {
 	text := fmt.Sprintf("%s %s  version %d  rev %d", did, r.GetKey(), r.GetVersion(), r.GetRev())
 	if claim := forClaimOf(cmd); claim != nil && r.GetDuplicateOf() == "" {
 		text += "  partial work on " + claim.Key
@@ -180,19 +179,6 @@ func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error
 		text += "  late: its lease had ended"
 	}
 	return a.printResult(r, text)
-}
-
-// generationOf is the lease a change claims to be under; 0: none.
-func generationOf(cmd *boardpb.Command) uint64 {
-	switch op := cmd.GetOp().(type) {
-	case *boardpb.Command_Set:
-		return op.Set.GetGeneration()
-	case *boardpb.Command_Append:
-		return op.Append.GetGeneration()
-	case *boardpb.Command_Delete:
-		return op.Delete.GetGeneration()
-	}
-	return 0
 }
 
 // applyInLoop is apply for what needs a loop. Where none is named it opens one for this call, which

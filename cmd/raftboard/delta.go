@@ -18,22 +18,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// shownCommands are about what an agent was shown of a conversation, and what is new to it.
-func (a *app) shownCommands() []*cobra.Command {
-	return []*cobra.Command{a.deltaCommand(), a.acceptCommand(), a.stateCommand()}
-}
-
 // accept commits what was shown. It belongs to a loop: without --loop to one of this call.
 func (a *app) accept(ctx context.Context, token string) (*boardpb.Result, error) {
-	if a.g.loop == "" {
-		id, err := a.openLoop(ctx, 0, "")
-		if err != nil {
-			return nil, err
-		}
-		a.g.loop = id
-		defer a.closeLoop(ctx, id)
-	}
-	return a.apply(ctx, &boardpb.Command{Op: &boardpb.Command_CommitDelta{CommitDelta: &boardpb.CommitDelta{Token: token}}})
+	return a.applyInLoop(ctx, &boardpb.Command{Op: &boardpb.Command_CommitDelta{CommitDelta: &boardpb.CommitDelta{Token: token}}})
 }
 
 // acceptShown does that behind what was printed, where --accept was given, and else says how.
@@ -57,12 +44,7 @@ func (a *app) deltaCommand() *cobra.Command {
 			"conversation. Of a desk a delta has what opens a thread, and the first reply to it; --thread N has all replies to N.",
 		examples: [2]string{`raftboard transcript delta --as scout --accept`, `raftboard transcript delta --thread 17 --fenced --as scout`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			got, read, err := b.Delta(ctx, q, a.reading())
 			if err != nil {
 				return refused(err)
@@ -86,7 +68,7 @@ func (a *app) deltaCommand() *cobra.Command {
 				a.warn("there is more: accept this, and ask again")
 			}
 			return a.acceptShown(ctx, got.GetToken(), now)
-		}})
+		})})
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "this message, and what answers it")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "up to this message, which you know")
 	c.Flags().BoolVar(&q.CatchUp, "catch-up", false, "deliver a gap of more than 2,048 messages in pages, instead of refusing it")
@@ -103,7 +85,6 @@ func (a *app) acceptCommand() *cobra.Command {
 		examples: [2]string{`raftboard transcript accept General@17#40 --as scout`, `raftboard transcript accept "$(raftboard transcript delta -o json | jq -r .token)"`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			r, err := a.accept(ctx, args[0])
 			if err != nil {
 				return err
@@ -121,13 +102,9 @@ func (a *app) stateCommand() *cobra.Command {
 			"conversation. --present N says that you know message N, as one of your own, so that no delta shows it.",
 		examples: [2]string{`raftboard transcript state --as scout > scout.json`, `raftboard transcript state --drop --desk ops --thread 17 --as scout`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			var r *boardpb.Result
+			var err error
 			switch {
 			case drop:
 				r, err = settled(b.DropConversation(ctx, desk, thread))
@@ -142,7 +119,7 @@ func (a *app) stateCommand() *cobra.Command {
 				return err
 			}
 			return a.printResult(r, fmt.Sprintf("done  rev %d", r.GetRev()))
-		}})
+		})})
 	c.Flags().BoolVar(&drop, "drop", false, "forget the conversation")
 	c.Flags().Uint64Var(&present, "present", 0, "you know this message")
 	c.Flags().StringVar(&file, "import", "", "replace it all by what this file has (- is standard input)")

@@ -66,7 +66,7 @@ func (a *app) demo(ctx context.Context, o demo.Options, interactive bool) error 
 		o.Keys = keys(a.stdin)
 	}
 	r, err := demo.Run(ctx, o)
-	talk.clear()
+	a.showProgress("")
 	if talk.restore != nil {
 		talk.restore()
 	}
@@ -103,14 +103,13 @@ func keys(r io.Reader) <-chan byte {
 type demoTalk struct {
 	a       *app
 	restore func() // out of raw mode, in which a terminal needs its own carriage returns; nil: it is not raw
-	drawn   bool
 }
 
 func (t *demoTalk) say(who, what string) {
 	if t.a.g.quiet {
 		return
 	}
-	t.clear()
+	t.a.showProgress("")
 	end := "\n"
 	if t.restore != nil {
 		end = "\r\n"
@@ -123,18 +122,7 @@ func (t *demoTalk) say(who, what string) {
 }
 
 func (t *demoTalk) progress(done, items int, note string) {
-	if t.a.g.quiet || !t.a.stderrTerminal {
-		return
-	}
-	fmt.Fprintf(t.a.stderr, "\r\x1b[K%d of %d items done  %s", done, items, note)
-	t.drawn = true
-}
-
-func (t *demoTalk) clear() {
-	if t.drawn {
-		fmt.Fprint(t.a.stderr, "\r\x1b[K")
-		t.drawn = false
-	}
+	t.a.showProgress(fmt.Sprintf("%d of %d items done  %s", done, items, note))
 }
 
 // demoView is the report in every form.

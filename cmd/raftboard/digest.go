@@ -15,11 +15,6 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// digestCommands shorten what is shown of a long conversation, and find what was said all the same.
-func (a *app) digestCommands() []*cobra.Command {
-	return []*cobra.Command{a.digestCommand(), a.resolveCommand(), a.archiveCommand()}
-}
-
 func (a *app) digestCommand() *cobra.Command {
 	var file, hash string
 	q, o := &wirepb.PlanQuery{}, &boardpb.PostDigest{}
@@ -29,7 +24,6 @@ func (a *app) digestCommand() *cobra.Command {
 		examples: [2]string{`raftboard transcript digest --fenced`, `raftboard transcript digest 'The cache was slow; it was replaced.' --from 1 --through 60 --hash $HASH`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) (err error) {
-			defer a.close()
 			if len(args) == 0 && file == "" {
 				return a.planDigest(ctx, q)
 			}
@@ -90,7 +84,6 @@ func (a *app) resolveCommand() *cobra.Command {
 		examples: [2]string{`raftboard transcript resolve 17`, `raftboard transcript resolve 17 --desk ops --raw -o json`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) (err error) {
-			defer a.close()
 			if q.Sequence, err = strconv.ParseUint(args[0], 10, 64); err != nil {
 				return exitcode.Usagef("the number of a message", "%q is none", args[0])
 			}

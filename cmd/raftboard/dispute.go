@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -15,11 +16,6 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// disputeCommands are about changes of a phase that met each other.
-func (a *app) disputeCommands() []*cobra.Command {
-	return []*cobra.Command{a.phaseDetectCommand(), a.phaseResolveCommand(), a.phaseConflictsCommand(), a.phaseSettleCommand()}
-}
-
 func (a *app) phaseDetectCommand() *cobra.Command {
 	var read uint64
 	var keys []string
@@ -27,12 +23,7 @@ func (a *app) phaseDetectCommand() *cobra.Command {
 		long:     "It is advice: the write looks again. It suggests write, merge, or escalate.",
 		examples: [2]string{`raftboard phase detect research --read 3`, `raftboard phase detect research --read 3 --keys summary,sources -o json`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			d, at, err := b.DetectConflict(ctx, args[0], read, keys, a.reading())
 			if err != nil {
 				return refused(err)
@@ -52,7 +43,7 @@ func (a *app) phaseDetectCommand() *cobra.Command {
 				text += ": nobody changed it since; write"
 			}
 			return a.out.Print(render.View{Text: text, Names: []string{d.GetSuggested()}, Object: render.From(jsonform.Detected(at.Rev, args[0], d))})
-		}})
+		})})
 	c.Flags().Uint64Var(&read, "read", 0, "the version you read")
 	c.Flags().StringSliceVar(&keys, "keys", nil, "the keys you would change (default: any)")
 	return c
@@ -74,7 +65,7 @@ func (a *app) phaseResolveCommand() *cobra.Command {
 		run: func(ctx context.Context, args []string) error {
 			local, err := []byte("{}"), error(nil)
 			if len(args) == 2 || strategy != "remote" { // remote has no use for it
-				local, err = value.read(a, args[1:])
+				local, err = value.read(a.in, args[1:])
 			}
 			if err != nil {
 				return err
@@ -109,15 +100,8 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 	c := leaf(verb{use: "conflicts [PHASE]", short: "Conflicts that wait for a supervisor",
 		examples: [2]string{`raftboard phase conflicts`, `raftboard phase conflicts research --decided -o json`},
 		args:     cobra.MaximumNArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
-			if len(args) == 1 {
-				q.Phase = args[0]
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			q.Phase = first(args)
 			view := render.View{Table: &render.Table{Empty: "no conflict waits for a supervisor",
 				Columns: render.Cols("CONFLICT", "PHASE", "SINCE", "RAISED BY", "KEYS", "DECIDED", "+LOCAL", "+CURRENT")}}
 			got, at, err := b.PhaseConflicts(ctx, q, a.readingAt(atRev))
@@ -139,7 +123,7 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 				a.warn("more conflicts: --after %s, or a larger --limit", got.GetNext())
 			}
 			return a.out.Print(view)
-		}})
+		})})
 	a.atRevFlag(c, &atRev)
 	c.Flags().BoolVar(&q.Decided, "decided", false, "the decided ones too")
 	c.Flags().StringVar(&q.After, "after", "", "continue behind this conflict")
@@ -160,7 +144,7 @@ func (a *app) phaseSettleCommand() *cobra.Command {
 				return exitcode.Usagef("raftboard phase settle "+nextstep.Quote(args[0])+" --keep", "give either DATA or --keep")
 			}
 			if given {
-				data, err := value.read(a, args[1:])
+				data, err := value.read(a.in, args[1:])
 				if err != nil {
 					return err
 				}

@@ -27,7 +27,6 @@ func (a *app) dumpCommand() *cobra.Command {
 		examples: [2]string{`raftboard dump -o jsonl > board.jsonl`, `raftboard dump 'results/**' --markdown`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if len(args) == 1 {
 				if f.namespace != "" {
 					return exitcode.Usagef("leave out one of them", "both a PATTERN and --namespace were given")

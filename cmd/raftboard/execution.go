@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -23,7 +24,6 @@ func (a *app) executionBeginCommand() *cobra.Command {
 		examples: [2]string{`raftboard execution begin 2026-12-01 --fresh-phases`, `raftboard execution begin retry-2`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			op.Id = args[0]
 			r, err := a.apply(ctx, &boardpb.Command{Op: &boardpb.Command_ExecutionBegin{ExecutionBegin: op}})
 			if err != nil {
@@ -39,12 +39,7 @@ func (a *app) executionListCommand() *cobra.Command {
 	return leaf(verb{use: "list", short: "List the executions that were begun, the newest last",
 		examples: [2]string{`raftboard execution list`, `raftboard list --execution "$(raftboard execution list -o name | tail -1)"`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			rows, at, err := b.Executions(ctx, a.reading())
 			if err != nil {
 				return refused(err)
@@ -59,7 +54,7 @@ func (a *app) executionListCommand() *cobra.Command {
 				view.Names = append(view.Names, v.GetId())
 				view.Table.Row(v.GetId(), render.Time(v.GetWallMs()), num(v.GetRev()), v.GetAuthor(), phases)
 			}
-			about, err := a.describe(ctx, b)
+			about, err := a.describe(ctx)
 			if err != nil {
 				return err
 			}
@@ -68,7 +63,7 @@ func (a *app) executionListCommand() *cobra.Command {
 				a.warn("executions that began before rev %d are no longer listed; --execution ID still reads what is kept of them", rev)
 			}
 			return a.out.Print(view)
-		}})
+		})})
 }
 
 // executionFlag is of the reads that can show one execution alone.

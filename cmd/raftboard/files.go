@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"strings"
 
@@ -24,7 +23,6 @@ func (a *app) filesCommand() *cobra.Command {
 // file sends an operation on files and prints what it says, which ends with the files that others
 // changed.
 func (a *app) file(ctx context.Context, cmd *boardpb.Command) error {
-	defer a.close()
 	r, err := a.apply(ctx, cmd)
 	if err != nil {
 		return err
@@ -41,7 +39,6 @@ func (a *app) filesViewCommand() *cobra.Command {
 			`raftboard files view f-3@2 1 20`},
 		args: cobra.MaximumNArgs(3),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			op := &boardpb.FileView{Path: state.FilesRoot}
 			if len(args) > 0 {
 				op.Path = args[0]
@@ -237,15 +234,7 @@ func (a *app) filesInstructionsCommand() *cobra.Command {
 		}})
 }
 
-// lastLine is what ends every answer about files, a refusal too.
-func lastLine(err error) string {
-	var e *exitcode.Refused
-	if !errors.As(err, &e) {
-		return ""
-	}
-	return statusLine(e.Result)
-}
-
+// statusLine is what ends every answer about files, a refusal too.
 func statusLine(r *boardpb.Result) string {
 	if r.GetFile().GetStatus() == nil {
 		return ""

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
@@ -52,13 +53,13 @@ type app struct {
 	stdinTerminal  bool
 	stdoutTerminal bool
 	stderrTerminal bool
+	progressShown  bool
 
 	g       globals
 	command *cobra.Command // the one that runs
 	in      *userfile.Reader
 	out     *render.Printer
-	conn    *conn // made by the first command that needs it
-	started bool  // the command line was understood
+	conn    *client.Client // made by the first command that needs it
 
 	execution string // that the reading verb asks about
 }
@@ -196,9 +197,8 @@ func (a *app) prepare(cmd *cobra.Command, args []string) error {
 	auto := a.stdoutTerminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 	a.out = &render.Printer{Out: a.stdout, Form: form, Template: text, Terminal: a.stdoutTerminal, NoHeaders: g.noHeaders,
 		Color: g.color == "always" || g.color == "auto" && auto}
-	a.in, a.started = userfile.NewReader(cmd.Context(), a.stdin), true
-	a.command = cmd
-	return checkArguments(cmd, args)
+	a.in, a.command = userfile.NewReader(cmd.Context(), a.stdin), cmd
+	return cmp.Or(checkArguments(cmd, args), roundUpDurations(cmd.Flags()))
 }
 
 // readMode turns --consistency and --at-least into what a read carries.

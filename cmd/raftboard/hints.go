@@ -98,7 +98,7 @@ var (
 // withGlobalFlags repeats this call's global flags in the commands that a text names. Typed without
 // them, those would reach another cluster or board, or act under another name.
 func (a *app) withGlobalFlags(text string) string {
-	if a.command == nil || !a.started {
+	if a.command == nil {
 		return text
 	}
 	var out strings.Builder

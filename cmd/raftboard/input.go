@@ -65,8 +65,8 @@ func (v *valueFlags) load(args []string, read func(name string) ([]byte, error))
 }
 
 // read gets the value of a write. Without --text its bytes stay as they are.
-func (v *valueFlags) read(a *app, args []string) ([]byte, error) {
-	raw, literal, err := v.load(args, a.in.Bytes)
+func (v *valueFlags) read(in *userfile.Reader, args []string) ([]byte, error) {
+	raw, literal, err := v.load(args, in.Bytes)
 	switch {
 	case err != nil:
 		return nil, err

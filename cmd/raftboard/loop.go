@@ -30,14 +30,7 @@ func loopTTL(lease time.Duration) time.Duration {
 
 // defaultLease is what a claim without --ttl will get, as far as it can be told; it sizes the loop only.
 func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
-	b, err := a.board(ctx)
-	if err != nil {
-		return commonLease
-	}
-	answer, err2 := a.describe(ctx, b)
-	if err2 != nil {
-		return commonLease
-	}
+	answer, _ := a.describe(ctx) // the claim itself reports a failure
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
 		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || matches(ns.GetPattern(), key+pattern)) {
 			return time.Duration(ns.GetLeaseMs()) * time.Millisecond
@@ -86,7 +79,6 @@ func (a *app) loopOpenCommand() *cobra.Command {
 			`raftboard loop open --label build-4711 -o json`},
 		args: cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			if ttl <= 0 {
 				return exitcode.Usagef("--ttl 30s", "--ttl %v must be above zero", ttl)
 			}
@@ -115,7 +107,6 @@ func (a *app) loopKeepaliveCommand() *cobra.Command {
 		examples: [2]string{`raftboard loop keepalive --every 10s`, `raftboard loop keepalive $LOOP`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if every < 0 {
 				return exitcode.Usagef("--every 10s", "--every %v must not be negative", every)
 			}
@@ -161,7 +152,6 @@ func (a *app) loopCloseCommand() *cobra.Command {
 		examples: [2]string{`raftboard loop close`, `raftboard loop close $LOOP`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			id, err := a.loopOf(args)
 			if err != nil {
 				return err

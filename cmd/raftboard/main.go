@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -14,7 +15,6 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/job"
-	"raftboard/cmd/raftboard/render"
 )
 
 // sameSignal is how long a signal that comes again is the same one: timeout sends it to the process and
@@ -44,17 +44,14 @@ func run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "help" { // as many programs have it
 		args = append(slices.Clone(args[1:]), "--help")
 	}
-	prepare := root.PersistentPreRunE
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		endOnHangup(cmd, end)
-		if err := prepare(cmd, args); err != nil {
-			return err
-		}
-		return roundUpDurations(cmd.Flags())
+		return a.prepare(cmd, args)
 	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if err != nil && !a.started && exitcode.From(err) == exitcode.Other {
+	a.close()
+	if err != nil && a.command == nil && exitcode.From(err) == exitcode.Other {
 		text := err.Error() // cobra's own: unknown command, arguments
 		if !cmd.HasSubCommands() {
 			text = strings.Replace(text, "unknown command", "unexpected argument", 1)
@@ -102,7 +99,7 @@ func (a *app) report(ctx context.Context, err error) error {
 		return err
 	}
 	a.printRefusal(err, step)
-	w := render.Document(a.stderr, a.stderrTerminal)
+	w := a.safeErr()
 	fmt.Fprintln(w, plain(line))
 	if data := conflictData(err); data != "" {
 		_, _ = fmt.Fprintln(w, "it now holds: "+data)
@@ -110,8 +107,8 @@ func (a *app) report(ctx context.Context, err error) error {
 	if hint != "" && !a.g.quiet {
 		fmt.Fprintln(w, "hint: "+hint)
 	}
-	if last := lastLine(err); last != "" {
-		fmt.Fprintln(w, last)
+	if e, is := errors.AsType[*exitcode.Refused](err); is && statusLine(e.Result) != "" {
+		fmt.Fprintln(w, statusLine(e.Result))
 	}
 	return err
 }

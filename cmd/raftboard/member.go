@@ -21,7 +21,6 @@ func (a *app) memberCommand() *cobra.Command {
 
 // member registers a member and prints the answer.
 func (a *app) member(ctx context.Context, did string, cmd *boardpb.Command) error {
-	defer a.close()
 	r, err := a.apply(ctx, cmd)
 	if err != nil {
 		return err
@@ -80,7 +79,6 @@ const membersLong = "Of each member: writes of files it sent, and of these deliv
 
 // printMembers is also what stats --members shows (SPEC SM-48).
 func (a *app) printMembers(ctx context.Context) error {
-	defer a.close()
 	b, err := a.board(ctx)
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 // useTool runs a model's call. The client's own tools bypass the catalog, which would cut their waits short.
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
 	if name != modeltext.MemoryTool && !slices.ContainsFunc(client.Tools(), func(t client.Tool) bool { return t.Name == name }) {
-		agent := &toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: a.conn.Client, Board: a.g.board, Bound: b, Loop: a.g.loop}}
+		agent := &toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: a.conn, Board: a.g.board, Bound: b, Loop: a.g.loop}}
 		return toolset.NewCatalog().Call(ctx, agent, name, input)
 	}
 	use := b.UseTool

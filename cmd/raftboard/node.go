@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/jsonform"
@@ -25,7 +26,6 @@ func (a *app) nodeListCommand() *cobra.Command {
 		examples: [2]string{`raftboard node list -o wide`, `raftboard node list -o name`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			s, err := a.askStatus(ctx, false)
 			if err != nil {
 				return err
@@ -50,12 +50,12 @@ func leaderOf(nodes []*wirepb.NodeState) string {
 }
 
 // operate makes one call of the operators' face and prints what it says.
-func (a *app) operate(ctx context.Context, name string, call func(context.Context) (string, error)) error {
-	defer a.close()
-	if _, err := a.connect(ctx); err != nil {
+func (a *app) operate(ctx context.Context, name string, call func(*client.Cluster) (string, error)) error {
+	c, err := a.cluster(ctx)
+	if err != nil {
 		return err
 	}
-	said, err := call(ctx)
+	said, err := call(c)
 	if err != nil {
 		return refused(err)
 	}
@@ -68,8 +68,8 @@ func (a *app) nodeAddCommand() *cobra.Command {
 		examples: [2]string{`raftboard node add node-3`, `raftboard node add node-3 -o json`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			return a.operate(ctx, args[0], func(ctx context.Context) (string, error) {
-				r, err := a.conn.Cluster().Add(ctx, args[0])
+			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
+				r, err := c.Add(ctx, args[0])
 				return r.GetMessage(), err
 			})
 		}})
@@ -84,8 +84,8 @@ func (a *app) nodeRemoveCommand() *cobra.Command {
 			if ok, err := a.confirm(yes, "remove node "+args[0]+" from the cluster"); !ok {
 				return err
 			}
-			return a.operate(ctx, args[0], func(ctx context.Context) (string, error) {
-				r, err := a.conn.Cluster().Remove(ctx, args[0])
+			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
+				r, err := c.Remove(ctx, args[0])
 				return r.GetMessage(), err
 			})
 		}})
@@ -98,8 +98,8 @@ func (a *app) nodePromoteCommand() *cobra.Command {
 		examples: [2]string{`raftboard node promote node-4`, `raftboard node promote node-4 -o json`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			return a.operate(ctx, args[0], func(ctx context.Context) (string, error) {
-				r, err := a.conn.Cluster().Promote(ctx, args[0])
+			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
+				r, err := c.Promote(ctx, args[0])
 				return r.GetMessage(), err
 			})
 		}})
@@ -110,8 +110,8 @@ func (a *app) nodeDemoteCommand() *cobra.Command {
 		examples: [2]string{`raftboard node demote node-4`, `raftboard node demote node-4 -o json`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			return a.operate(ctx, args[0], func(ctx context.Context) (string, error) {
-				r, err := a.conn.Cluster().Demote(ctx, args[0])
+			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
+				r, err := c.Demote(ctx, args[0])
 				return r.GetMessage(), err
 			})
 		}})
@@ -123,8 +123,8 @@ func (a *app) nodeStepDownCommand() *cobra.Command {
 		examples: [2]string{`raftboard node step-down`, `raftboard node step-down --to node-2`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			return a.operate(ctx, to, func(ctx context.Context) (string, error) {
-				r, err := a.conn.Cluster().StepDown(ctx, to)
+			return a.operate(ctx, to, func(c *client.Cluster) (string, error) {
+				r, err := c.StepDown(ctx, to)
 				return fmt.Sprintf("%s leads, term %d", r.GetLeader().GetName(), r.GetLeader().GetTerm()), err
 			})
 		}})
@@ -138,7 +138,6 @@ func (a *app) nodeSettingsCommand() *cobra.Command {
 		examples: [2]string{`raftboard node settings`, `raftboard node settings grace=10s`},
 		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			grace, err := parseGrace(args)
 			if err != nil {
 				return err

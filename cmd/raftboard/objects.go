@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"strconv"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -26,14 +28,10 @@ func (a *app) printRefusal(err error, step string) {
 
 // printResult writes the answer to a write that was accepted.
 func (a *app) printResult(r *boardpb.Result, text string) error {
-	name := r.GetKey()
-	if name == "" {
-		name = r.GetLoop()
-	}
+	name := cmp.Or(r.GetKey(), r.GetLoop())
 	if a.g.loop == "" { // under a loop the connection has warned already
 		for _, e := range r.GetEnded() {
-			a.warn("warning: your lease of %s (generation %d) ended: %s", e.GetKey(), e.GetGeneration(),
-				exitcode.EnumWord(e.GetCause().String(), "ENDED_BY_"))
+			a.warnEnded(client.Ended{Key: e.GetKey(), Generation: e.GetGeneration(), Cause: e.GetCause()})
 		}
 	}
 	return a.out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{name}, Text: text})

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 )
@@ -26,4 +28,12 @@ func (a *app) printSaved(path string, o render.Object, text string) error {
 		return nil
 	}
 	return a.out.Print(render.View{Object: o, Names: []string{path}, Text: text})
+}
+
+// showProgress rewrites the last line of a terminal. An empty text erases it.
+func (a *app) showProgress(text string) {
+	if a.stderrTerminal && !a.g.quiet && (text != "" || a.progressShown) {
+		_, _ = fmt.Fprint(a.stderr, "\r\x1b[K"+text) // a broken stderr must not stop the command
+		a.progressShown = text != ""
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
-	wirepb "raftboard/transport/pb"
 )
 
 // commandsOnNewNode starts a node. Its run function executes a command line in this process and
@@ -26,6 +25,7 @@ func commandsOnNewNode(t *testing.T) (b *client.Board, run func(status int, stdi
 		t.Helper()
 		a := testApp()
 		a.stdin = strings.NewReader(stdin)
+		defer a.close()
 		root := a.root()
 		root.SetArgs(append(strings.Fields(line), "--endpoints", addr, "--as", "me", "--timeout", "1m"))
 		if got := exitcode.From(a.report(t.Context(), root.ExecuteContext(t.Context()))); got != status {
@@ -119,10 +119,18 @@ func TestCompletionSaysThatMoreKeysMatchAndKeepsWhatWasTyped(t *testing.T) {
 }
 
 func TestCSVRefusesResultsWithTooManyDifferentFields(t *testing.T) {
-	sheet := &resultSheet{position: map[string]int{}}
-	for i := range maxResultFields + 1 {
-		if err := sheet.add(&wirepb.ItemResult{Result: fmt.Appendf(nil, `{"f%d":1}`, i)}); (err != nil) != (i == maxResultFields) {
-			t.Fatalf("field %d: %v", i, err)
+	t.Parallel()
+	_, run := commandsOnNewNode(t)
+	for extra, status := range []int{exitcode.OK, exitcode.Unacceptable} {
+		fields := make([]string, 1000)
+		for i := range fields {
+			fields[i] = fmt.Sprintf(`"f%d":1`, i+extra)
 		}
+		loop, _ := run(0, "", "loop open --ttl 10m -o name")
+		item := fmt.Sprintf("claims/%d --loop %s", extra, loop)
+		run(0, "", "post "+item+" 1")
+		run(0, "", "claim --ttl 10m "+item)
+		run(0, "{"+strings.Join(fields, ",")+"}", "complete --result - "+item)
+		run(status, "", "results claims/* -o csv")
 	}
 }

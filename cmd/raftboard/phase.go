@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -20,9 +21,10 @@ import (
 // phaseCommand groups the verbs of phases.
 func (a *app) phaseCommand() *cobra.Command {
 	return noun("phase", "Phases of a long piece of work: a lock, a version and what they depend on",
-		append([]*cobra.Command{a.phaseDefineCommand(), a.phaseListCommand(), a.phaseReadCommand(), a.phaseLockCommand(),
-			a.phaseRenewCommand(), a.phaseUnlockCommand(), a.phaseWriteCommand(), a.phaseCompleteCommand(), a.phaseReopenCommand()},
-			append(a.disputeCommands(), a.auditCommands()...)...)...)
+		a.phaseDefineCommand(), a.phaseListCommand(), a.phaseReadCommand(), a.phaseLockCommand(),
+		a.phaseRenewCommand(), a.phaseUnlockCommand(), a.phaseWriteCommand(), a.phaseCompleteCommand(), a.phaseReopenCommand(),
+		a.phaseDetectCommand(), a.phaseResolveCommand(), a.phaseConflictsCommand(), a.phaseSettleCommand(),
+		a.phaseAuditCommand(), a.phaseExportCommand())
 }
 
 func (a *app) phaseDefineCommand() *cobra.Command {
@@ -63,7 +65,6 @@ func (a *app) phaseDefineCommand() *cobra.Command {
 
 // phase sends a command on phases and prints its answer.
 func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error {
-	defer a.close()
 	if err := a.fillGenerations(ctx, cmd); err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (a *app) phaseWriteCommand() *cobra.Command {
 			if len(args) == 1 && value.file == "" && len(op.DeleteKeys) > 0 {
 				args = append(args, "{}") // to delete keys is enough of a change
 			}
-			patch, err := value.read(a, args[1:])
+			patch, err := value.read(a.in, args[1:])
 			if err != nil {
 				return err
 			}
@@ -226,12 +227,7 @@ func (a *app) phaseReadCommand() *cobra.Command {
 		long:     "Before it is completed only its owner, who holds its lock, orchestrators and supervisors see the data; others: exit 4.",
 		examples: [2]string{`raftboard phase read research --at-rev 41 -o json`, `raftboard phase read research --wait 30s --raw | jq .summary`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			got, read, err := b.Phase(ctx, args[0], wait, a.readingAt(atRev))
 			if err != nil {
 				return refused(err)
@@ -249,7 +245,7 @@ func (a *app) phaseReadCommand() *cobra.Command {
 				text += "\n" + oneLine(d.GetData())
 			}
 			return a.out.Print(render.View{Object: o, Names: args, Text: text})
-		}})
+		})})
 	c.Flags().DurationVar(&wait, "wait", 0, "wait so long for its completion; at most 60s")
 	c.Flags().BoolVar(&raw, "raw", false, "the data alone, byte for byte")
 	a.atRevFlag(c, &atRev)
@@ -261,12 +257,7 @@ func (a *app) phaseListCommand() *cobra.Command {
 	c := leaf(verb{use: "list", short: "List the phases of a board",
 		examples: [2]string{`raftboard phase list`, `raftboard phase list --at-rev 41 -o json`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			view := render.View{Table: &render.Table{Empty: "no phases",
 				Columns: render.Cols("PHASE", "STATUS", "VERSION", "OWNER", "LOCKED BY", "NEEDS", "NOTE")}}
 			rev := uint64(0)
@@ -297,7 +288,7 @@ func (a *app) phaseListCommand() *cobra.Command {
 			defer a.sayRev(rev)
 			view.SetList(jsonform.Phases(rev, rows), "phases")
 			return a.out.Print(view)
-		}})
+		})})
 	a.atRevFlag(c, &atRev)
 	return c
 }

@@ -22,7 +22,6 @@ const phaseFormHint = "raftboard phase define --help shows the form"
 
 // definePhases checks a whole document, and then defines as many of its phases at once as a command takes.
 func (a *app) definePhases(ctx context.Context, path string) error {
-	defer a.close()
 	file, err := a.readPhases(path)
 	if err != nil {
 		return err

@@ -78,7 +78,6 @@ func (a *app) postCommand() *cobra.Command {
 			`raftboard post --from backlog.csv --key 'claims/{id}' --priority-from prio --needs-from after`},
 		args: cobra.MaximumNArgs(2),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if err := order.check(); err != nil {
 				return err
 			}
@@ -102,7 +101,7 @@ func (a *app) postCommand() *cobra.Command {
 			if len(args) == 0 {
 				return exitcode.Usagef("raftboard post KEY VALUE, or "+postFromUsage, "post needs a key and a value, or --from")
 			}
-			raw, err := value.read(a, args[1:])
+			raw, err := value.read(a.in, args[1:])
 			if err != nil {
 				return err
 			}
@@ -133,11 +132,7 @@ func givenFlag(fs *pflag.FlagSet) (name string) {
 // post offers one item. A plain item is sent as a set, which works at every feature level. The board
 // would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
 func (a *app) post(ctx context.Context, item *boardpb.Item) error {
-	b, err := a.board(ctx)
-	if err != nil {
-		return err
-	}
-	answer, err := a.describe(ctx, b)
+	answer, err := a.describe(ctx)
 	if err != nil {
 		return err
 	}
@@ -150,7 +145,10 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
 	}
-	err = a.write(ctx, "posted", cmd)
+	r, err := a.apply(ctx, cmd)
+	if err == nil {
+		return a.printWrite("posted", cmd, r)
+	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
 			return refusal(boardpb.Code_CODE_EXISTS, item.Key+" was posted already", "raftboard why "+item.Key+" shows its state")

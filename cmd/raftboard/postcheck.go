@@ -25,7 +25,7 @@ type backlogCheck struct {
 }
 
 func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogCheck, error) {
-	answer, err := a.describe(ctx, b)
+	answer, err := a.describe(ctx)
 	if err != nil {
 		return nil, err
 	}

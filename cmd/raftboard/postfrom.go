@@ -156,7 +156,7 @@ func (a *app) postBacklog(ctx context.Context, items []*boardpb.Item, opts clien
 		return check.room(ctx, unsent)
 	}
 	progress, began := a.newProgressLine(), time.Now()
-	defer progress.clear()
+	defer a.showProgress("")
 	opts.Progress = func(p client.Posted) {
 		sent := p.New + p.Existing
 		progress.update("posting: %d of %d rows, %.0f a second", sent, len(items), float64(sent)/time.Since(began).Seconds())

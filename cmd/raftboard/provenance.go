@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -33,7 +34,6 @@ func (a *app) invalidateCommand() *cobra.Command {
 		examples: [2]string{`raftboard invalidate facts/api@3 --reason 'measured on the wrong host'`, `raftboard trace facts/api@3`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			r, err := a.apply(ctx, &boardpb.Command{Op: &boardpb.Command_Invalidate{Invalidate: &boardpb.Invalidate{Ref: args[0], Reason: reason}}})
 			if err != nil {
 				return err
@@ -78,18 +78,13 @@ func (a *app) traceCommand() *cobra.Command {
 			"that is gone is not listed. If that may hide an invalidation, reading the record says \"" + jsonform.SourcesUnknown + "\".",
 		examples: [2]string{`raftboard trace facts/api@3`, `raftboard trace draft -o json | jq '.rows[] | select(.cites_it)'`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			answer, read, err := b.Trace(ctx, args[0], limit, after, a.reading())
 			if err != nil {
 				return refused(err)
 			}
 			return a.printTrace(answer, read.Rev)
-		}})
+		})})
 	c.Flags().Uint32Var(&limit, "limit", 200, "at most this many rows, up to 200")
 	c.Flags().Uint32Var(&after, "after", 0, "continue behind so many rows")
 	c.ValidArgsFunction = a.completeKeys
@@ -102,18 +97,13 @@ func (a *app) whoReadCommand() *cobra.Command {
 			"each record are kept. Receipts follow the reads by a second; what was lost of them on the whole board is said.",
 		examples: [2]string{`raftboard who-read facts/api@3`, `raftboard who-read draft -o json | jq -r '.readers[].principal'`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			answer, read, err := b.WhoRead(ctx, args[0], a.reading())
 			if err != nil {
 				return refused(err)
 			}
 			return a.printReaders(answer, read.Rev)
-		}})
+		})})
 	c.ValidArgsFunction = a.completeKeys
 	return c
 }
@@ -197,12 +187,7 @@ func (a *app) whyCommand() *cobra.Command {
 		long:     "KEY is a key, or phase:ID. Each row that hinders somebody has the command that ends it; who may run it, its help says.",
 		examples: [2]string{`raftboard why claims/build`, `raftboard why phase:research -o json | jq -r '.rows[].command'`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			answer, read, err := b.Why(ctx, args[0], a.reading())
 			if err != nil {
 				return refused(err)
@@ -218,7 +203,7 @@ func (a *app) whyCommand() *cobra.Command {
 			}
 			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.withGlobalFlags), "rows")
 			return a.out.Print(view)
-		}})
+		})})
 	c.ValidArgsFunction = a.completeKeys
 	return c
 }

@@ -23,7 +23,6 @@ func (a *app) purgeCommand() *cobra.Command {
 		examples: [2]string{`raftboard purge 'claims/*' --state done --older-than 7d`, `raftboard purge 'claims/*' --state parked --dry-run`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if state != "done" && state != "parked" {
 				return exitcode.Usagef("--state done", "purge needs --state done or --state parked")
 			}
@@ -53,7 +52,7 @@ func (a *app) purge(ctx context.Context, pattern string, opts client.PurgeOption
 	progress := a.newProgressLine()
 	opts.Progress = func(p client.Purged) { progress.update("%s so far", summary(p)) }
 	total, err := b.Purge(ctx, pattern, opts)
-	progress.clear()
+	a.showProgress("")
 	text := summary(total)
 	if err != nil {
 		if total.Items+total.Results > 0 && !opts.DryRun {

@@ -37,7 +37,6 @@ func (a *app) getCommand() *cobra.Command {
 		examples: [2]string{`raftboard get plan/current --raw | jq .goal`, `raftboard get findings/api@1 -o json`},
 		args:     cobra.MinimumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if f.raw && f.meta {
 				return exitcode.Usagef("leave out one of them", "--raw and --meta exclude each other")
 			}
@@ -154,12 +153,7 @@ func (a *app) historyCommand() *cobra.Command {
 	c := leaf(verb{use: "history KEY", short: "Versions of a key, newest first",
 		examples: [2]string{`raftboard history draft --limit 5`, `raftboard history draft --diff`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			if diff {
 				limit, since = 2, 0
 			}
@@ -172,7 +166,7 @@ func (a *app) historyCommand() *cobra.Command {
 			}
 			defer a.sayRev(rev)
 			return a.printHistory(answer, rev, since)
-		}})
+		})})
 	c.Flags().Uint32Var(&limit, "limit", 50, "at most this many versions")
 	c.Flags().Uint64Var(&since, "since", 0, "only versions written after this rev")
 	a.atRevFlag(c, &atRev)
@@ -245,7 +239,6 @@ func (a *app) listCommand() *cobra.Command {
 		examples: [2]string{`raftboard list 'claims/*'`, `raftboard list 'results/**' --author worker-1 --sort rev`},
 		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			patterns := asPatterns(args)
 			if len(args) == 0 {
 				patterns = []string{"**"}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
@@ -35,7 +36,6 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 		examples: [2]string{`raftboard snapshot restore board.snap --dry-run`, `raftboard snapshot restore board.snap --only apollo --yes`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -80,7 +80,6 @@ func (a *app) boardImportCommand() *cobra.Command {
 		examples: [2]string{`raftboard board import apollo.jsonl --dry-run`, `raftboard board import apollo.jsonl --yes`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -138,7 +137,7 @@ func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, o
 }
 
 // restore replaces boards one after the other, after it said which.
-func (a *app) restore(ctx context.Context, c *conn, boards []*state.Board, credentials []*boardpb.CredentialPut, yes confirmFlags, path string) error {
+func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Board, credentials []*boardpb.CredentialPut, yes confirmFlags, path string) error {
 	answer, err := c.Boards(ctx)
 	if err != nil {
 		return refused(err)
@@ -193,7 +192,7 @@ func (a *app) printRestored(view render.View) error {
 }
 
 // restoreBoard brings one board, and says every 16 MiB how far it is.
-func (a *app) restoreBoard(ctx context.Context, c *conn, b *state.Board, replaces string) (*boardpb.Result, error) {
+func (a *app) restoreBoard(ctx context.Context, c *client.Client, b *state.Board, replaces string) (*boardpb.Result, error) {
 	const step = 16 << 20
 	r, sent, next := c.RestoreBoard(b.Name()), 0, step
 	err := b.Export(func(record *boardpb.SnapshotRecord) error {

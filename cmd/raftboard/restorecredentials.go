@@ -36,7 +36,7 @@ func missingCredentials(saved, live *boardpb.ClusterRecord) []*boardpb.Credentia
 }
 
 // credentialsToRestore returns what --with-credentials adds. Without the flag, it says what is left out.
-func (a *app) credentialsToRestore(ctx context.Context, c *conn, saved *boardpb.ClusterRecord, wanted bool) ([]*boardpb.CredentialPut, error) {
+func (a *app) credentialsToRestore(ctx context.Context, c *client.Client, saved *boardpb.ClusterRecord, wanted bool) ([]*boardpb.CredentialPut, error) {
 	live, err := c.Boards(ctx)
 	if err != nil {
 		return nil, refused(err)
@@ -52,13 +52,13 @@ func (a *app) credentialsToRestore(ctx context.Context, c *conn, saved *boardpb.
 		command := &boardpb.Command{Op: &boardpb.Command_CredentialPut{CredentialPut: put}}
 		if r := fsm.CheckLevel(command, live.GetCluster().GetLevel()); r != nil {
 			r.Message = fmt.Sprintf("the credential of %s: %s", put.Credential.Principal, r.Message)
-			return nil, refused(&client.Error{Result: r})
+			return nil, refusedByNode(r)
 		}
 	}
 	return missing, nil
 }
 
-func (a *app) restoreCredentials(ctx context.Context, c *conn, credentials []*boardpb.CredentialPut) error {
+func (a *app) restoreCredentials(ctx context.Context, c *client.Client, credentials []*boardpb.CredentialPut) error {
 	for _, put := range credentials {
 		if err := c.RestoreCredential(ctx, put.Credential, time.Duration(put.TtlMs)*time.Millisecond); err != nil {
 			return refused(err)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -17,19 +18,13 @@ func (a *app) resultsCommand() *cobra.Command {
 			"as a formula gets an apostrophe in front. -o jsonl leaves every value as it is.",
 		examples: [2]string{`raftboard results 'claims/*' -o csv > results.csv`, `raftboard results 'claims/*' -o jsonl | jq -r '"\(.result)  \(.input)"'`},
 		args:     cobra.ExactArgs(1),
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			return a.results(ctx, args[0])
-		}})
+		run:      a.onBoard(a.results)})
 	c.ValidArgsFunction = a.completeKeys
 	return c
 }
 
-func (a *app) results(ctx context.Context, pattern string) error {
-	b, err := a.board(ctx)
-	if err != nil {
-		return err
-	}
+func (a *app) results(ctx context.Context, b *client.Board, args []string) error {
+	pattern := args[0]
 	// The counts come first. Otherwise an item that is completed behind the page being read would
 	// be neither printed nor counted.
 	queue, _, err := b.Queue(ctx, pattern, a.reading())

@@ -20,10 +20,7 @@ func (a *app) diffCommand() *cobra.Command {
 		examples: [2]string{`raftboard diff --from-rev 40`, `raftboard diff 'results/**' --from-rev 40 --to-rev 90 -o json`},
 		args:     cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			if len(args) == 1 {
-				q.Pattern = args[0]
-			}
+			q.Pattern = first(args)
 			if q.Limit == 0 {
 				return exitcode.Usagef("--limit 200", "--limit must be above zero")
 			}

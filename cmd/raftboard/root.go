@@ -105,6 +105,7 @@ func noun(use, short string, leaves ...*cobra.Command) *cobra.Command {
 	return c
 }
 
+// names lists the visible subcommands.
 func names(cmd *cobra.Command) string {
 	var out []string
 	for _, c := range cmd.Commands() {

@@ -48,7 +48,6 @@ func (a *app) runCommand() *cobra.Command {
 			`raftboard run --next 'claims/*' --wait 10m --result out.json -- ./worker.sh`},
 		args: cobra.MinimumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			f.ttlSet = c.Flags().Changed("ttl")
 			if (f.claim == "") == (f.next == "") {
 				return exitcode.Usagef("raftboard run --claim KEY -- CMD", "run needs either --claim KEY or --next PATTERN")
@@ -210,7 +209,7 @@ func (a *app) settle(f *runFlags, lease *client.Lease, failure string) error {
 	var unreadable error
 	if failure == "" && f.result != "" {
 		v := valueFlags{file: f.result, text: f.text, field: "result"}
-		if result, unreadable = v.read(a, nil); unreadable != nil {
+		if result, unreadable = v.read(a.in, nil); unreadable != nil {
 			failure = "the result could not be read"
 		}
 	}

@@ -29,7 +29,6 @@ func (a *app) snapshotSaveCommand() *cobra.Command {
 		examples: [2]string{`raftboard snapshot save board-$(date +%F).snap`, `raftboard snapshot save copy.snap --node node-3`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			a.claimStdout(args[0])
 			if userfile.IsStdout(args[0]) && a.stdoutTerminal {
 				return exitcode.Usagef("raftboard snapshot save board.snap", "a snapshot is binary, and standard output is a terminal")

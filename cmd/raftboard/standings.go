@@ -9,16 +9,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
-
-// foldCommands tell what a room thinks. Nothing of it is stored: it follows from what was said.
-func (a *app) foldCommands() []*cobra.Command {
-	return []*cobra.Command{a.standingsCommand(), a.directoryCommand(), a.bidsCommand()}
-}
 
 // optional is a number that is only sent if it was given: 0 is not the same as none.
 type optional struct{ to **uint64 }
@@ -54,12 +50,7 @@ func (a *app) standingsCommand() *cobra.Command {
 			"message N. --at N shows what the room believed then.",
 		examples: [2]string{`raftboard transcript standings --desk ops`, `raftboard transcript standings --at 17 --evidential`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			got, read, err := b.Standings(ctx, q, a.readingAt(atRev))
 			if err != nil {
 				return refused(err)
@@ -78,7 +69,7 @@ func (a *app) standingsCommand() *cobra.Command {
 			view.SetList(jsonform.Standings(read.Rev, got), "standings")
 			a.warn("%s as of message %d", decision, got.GetAt())
 			return a.out.Print(view)
-		}})
+		})})
 	c.Flags().Uint64Var(&q.At, "at", 0, "as of this message (default: the newest)")
 	quorumFlags(c.Flags(), q.Quorum)
 	deskFlag(c, &q.Desk)
@@ -110,7 +101,6 @@ func (a *app) directoryCommand() *cobra.Command {
 		examples: [2]string{`raftboard transcript directory --desk ops`, `raftboard transcript directory --declare scout#cache=80 -o json`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) (err error) {
-			defer a.close()
 			if q.Declared, err = declaredOf(declared); err != nil {
 				return err
 			}
@@ -159,7 +149,6 @@ func (a *app) bidsCommand() *cobra.Command {
 		examples: [2]string{`raftboard transcript bids --desk ops --directory`, `raftboard transcript bids --since 41 --member scout --member lead=2000`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) (err error) {
-			defer a.close()
 			if q.Declared, err = declaredOf(declared); err != nil {
 				return err
 			}

@@ -22,7 +22,6 @@ func (a *app) statsCommand() *cobra.Command {
 			if members {
 				return a.printMembers(ctx)
 			}
-			defer a.close()
 			b, err := a.board(ctx)
 			if err != nil {
 				return err

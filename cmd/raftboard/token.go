@@ -55,7 +55,6 @@ func roleWords() (words []string) {
 }
 
 func (a *app) createToken(ctx context.Context, cred *boardpb.Credential, ttl time.Duration) error {
-	defer a.close()
 	c, err := a.connect(ctx)
 	if err != nil {
 		return err
@@ -76,7 +75,6 @@ func (a *app) tokenListCommand() *cobra.Command {
 		examples: [2]string{`raftboard token list`, `raftboard token list -o json | jq -r '.credentials[] | select(.state == "holds") | .id'`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -124,7 +122,6 @@ func (a *app) tokenRevokeCommand() *cobra.Command {
 		examples: [2]string{`raftboard token revoke 7k3mq9xa`, `raftboard token list -o name`},
 		args:     cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -141,7 +138,6 @@ func (a *app) tokenWhoCommand() *cobra.Command {
 		examples: [2]string{`raftboard token whoami`, `raftboard token whoami -o json | jq -r .principal`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err

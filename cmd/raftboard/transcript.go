@@ -3,11 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -17,7 +17,10 @@ import (
 // transcriptCommand groups the verbs of what is said on a board.
 func (a *app) transcriptCommand() *cobra.Command {
 	return noun("transcript", "What agents and people say to each other, and what they argue for",
-		slices.Concat([]*cobra.Command{a.postMessageCommand(), a.showCommand(), a.threadsCommand()}, a.shownCommands(), a.digestCommands(), a.foldCommands())...)
+		a.postMessageCommand(), a.showCommand(), a.threadsCommand(),
+		a.deltaCommand(), a.acceptCommand(), a.stateCommand(),
+		a.digestCommand(), a.resolveCommand(), a.archiveCommand(),
+		a.standingsCommand(), a.directoryCommand(), a.bidsCommand())
 }
 
 func (a *app) postMessageCommand() *cobra.Command {
@@ -31,7 +34,6 @@ func (a *app) postMessageCommand() *cobra.Command {
 			`raftboard transcript post --file report.md --to 17 --desk ops --cite facts/latency@3`},
 		args: cobra.MaximumNArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			text, err := readText(args, file, a.in.Text)
 			if err != nil {
 				return err
@@ -81,12 +83,7 @@ func (a *app) showCommand() *cobra.Command {
 			"prints it for an agent, between tags: put that into a user's or a tool's message, never into a system prompt.",
 		examples: [2]string{`raftboard transcript show --desk ops --window 100`, `raftboard transcript show --thread 17 --fenced`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			if c.Flags().Changed("window") {
 				q.Window = &window
 			}
@@ -99,7 +96,7 @@ func (a *app) showCommand() *cobra.Command {
 				return err
 			}
 			return a.acceptShown(ctx, got.GetToken(), true)
-		}})
+		})})
 	c.Flags().Uint64Var(&q.Thread, "thread", 0, "this message, and what answers it")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "only what was said before this message")
 	c.Flags().Uint32Var(&window, "window", 30, "the newest so many, at most 512")
@@ -157,12 +154,7 @@ func (a *app) threadsCommand() *cobra.Command {
 	c := leaf(verb{use: "threads", short: "The threads of a desk that were answered last",
 		examples: [2]string{`raftboard transcript threads --desk ops`, `raftboard transcript show --thread "$(raftboard transcript threads -o name | head -1)"`},
 		args:     cobra.NoArgs,
-		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			page, read, err := b.ThreadPage(ctx, q, a.reading())
 			if err != nil {
 				return refused(err)
@@ -179,7 +171,7 @@ func (a *app) threadsCommand() *cobra.Command {
 				a.warn("more threads were answered earlier: --before %d", page.GetNext())
 			}
 			return a.out.Print(view)
-		}})
+		})})
 	c.Flags().Uint32Var(&limit, "limit", 5, "at most this many, and at most 50")
 	c.Flags().Uint64Var(&q.Before, "before", 0, "only threads whose latest reply is before this message")
 	deskFlag(c, &q.Desk)

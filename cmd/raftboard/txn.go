@@ -38,7 +38,6 @@ func (a *app) txnCommand() *cobra.Command {
 			`echo '{"guards":[{"absent":"draft"}],"ops":[{"set":{"key":"draft","value":1}}]}' | raftboard txn -`},
 		args: cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			raw, err := a.in.Text(args[0])
 			if err != nil {
 				return err

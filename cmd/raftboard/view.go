@@ -32,7 +32,6 @@ func (a *app) viewCommand() *cobra.Command {
 		examples: [2]string{`raftboard view 'facts/*' --pin plan --as worker-1`,
 			`raftboard view --subscribe 'facts/*,results/**' --limit-tokens 500 --nonce "$(openssl rand -hex 8)"`},
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if q.Subscribe = asPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 {
 				return exitcode.Usagef("raftboard view 'facts/*'", "a view needs a PATTERN: it is not everything")
 			}
@@ -81,7 +80,6 @@ func (a *app) agentPromptCommand() *cobra.Command {
 		examples: [2]string{`raftboard agent-prompt -b apollo > prompt.txt`, `raftboard agent-prompt --for tools -o json`},
 		args:     cobra.NoArgs,
 		run: func(ctx context.Context, _ []string) error {
-			defer a.close()
 			face, err := modeltext.ParseFace(name)
 			if err != nil {
 				return exitcode.Usagef("--for tools", "%v", err)
@@ -102,11 +100,7 @@ func schemaPrompt(board string, s *boardpb.BoardSettings) string {
 
 // printPrompt prints a text made of the board's settings.
 func (a *app) printPrompt(ctx context.Context, text func(board string, s *boardpb.BoardSettings) string) error {
-	b, err := a.board(ctx)
-	if err != nil {
-		return err
-	}
-	answer, err := a.describe(ctx, b)
+	answer, err := a.describe(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,7 +124,6 @@ func (a *app) toolCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer a.close()
 			b, err := a.board(ctx)
 			if err != nil {
 				return err

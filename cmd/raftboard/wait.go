@@ -27,7 +27,6 @@ func (a *app) waitCommand() *cobra.Command {
 		examples: [2]string{`raftboard wait /shared_memory/report --loop $LOOP --for 5m`, `raftboard wait 'kv:facts/**' phase:research --after 120 --loop $LOOP`},
 		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			switch {
 			case a.g.loop == "":
 				return exitcode.Usagef("raftboard loop open", "a loop waits, for what it has not seen: name it with --loop or RAFTBOARD_LOOP")

@@ -41,18 +41,13 @@ func (a *app) watchCommand() *cobra.Command {
 		examples: [2]string{`raftboard watch 'claims/*' --from 18390`,
 			`raftboard watch --kinds complete,fail --exec 'jq -r .key'`},
 		args: cobra.ArbitraryArgs,
-		run: func(ctx context.Context, args []string) error {
-			defer a.close()
-			b, err := a.board(ctx)
-			if err != nil {
-				return err
-			}
+		run: a.onBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			patterns := args
 			if len(args) == 0 {
 				patterns = []string{"**"}
 			}
 			shown, lastRev := uint64(0), uint64(0)
-			err = a.watchLoop(ctx, b, f, patterns, func(e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
+			err := a.watchLoop(ctx, b, f, patterns, func(e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
 				if jsonform.IsReceipt(e) && len(f.kinds) == 0 && f.exec == "" && !a.out.Machine() {
 					return nil
 				}
@@ -80,7 +75,7 @@ func (a *app) watchCommand() *cobra.Command {
 				return nil
 			}
 			return a.withinKeys(ctx, "watch", args, err)
-		}})
+		})})
 	c.Flags().StringVar(&f.from, "from", "now", "REV, now, or snapshot (what is there, then what changes)")
 	c.Flags().StringSliceVar(&f.kinds, "kinds", nil, "only these kinds: set,claim,complete,…")
 	c.Flags().Uint64Var(&f.count, "count", 0, "end after this many")

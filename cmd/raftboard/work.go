@@ -92,7 +92,6 @@ func (a *app) claimCommand() *cobra.Command {
 		examples: [2]string{`raftboard claim claims/build --ttl 30s --wait 5m`, `raftboard claim --next 'claims/*' -o json`},
 		args:     cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			f.ttlSet = c.Flags().Changed("ttl")
 			if (len(args) > 0) == (f.next != "") {
 				return exitcode.Usagef("raftboard claim KEY, or raftboard claim --next 'claims/*'",
@@ -122,7 +121,7 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	case f.ttlSet:
 		c.ttl = loopTTL(f.ttl)
 	default:
-		c.ttl = loopTTL(a.defaultLease(ctx, append(keys, "")[0], f.next))
+		c.ttl = loopTTL(a.defaultLease(ctx, first(keys), f.next))
 	}
 	r, err := c.take(ctx)
 	if err != nil {
@@ -204,7 +203,6 @@ func (a *app) heartbeatCommand() *cobra.Command {
 			`raftboard heartbeat claims/build --loop $LOOP --gen 2 --every 10s`},
 		args: cobra.ExactArgs(1),
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			if every < 0 || c.Flags().Changed("every") && every == 0 {
 				return exitcode.Usagef("--every 10s", "--every %v must be above zero", every)
 			}
@@ -290,7 +288,7 @@ func (a *app) completeCommand() *cobra.Command {
 			op := &boardpb.Complete{Key: args[0], Generation: lease.of(args[0]), ResultsKey: resultsKey, Cites: cites}
 			if result != "" {
 				v := valueFlags{text: text, field: "result"}
-				raw, err := v.read(a, []string{result})
+				raw, err := v.read(a.in, []string{result})
 				if err != nil {
 					return err
 				}
@@ -364,7 +362,6 @@ func (a *app) unparkCommand() *cobra.Command {
 
 // lease sends a command about one leased key and prints its answer.
 func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) error {
-	defer a.close()
 	if err := a.fillGenerations(ctx, cmd); err != nil {
 		return err
 	}

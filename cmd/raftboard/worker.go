@@ -40,7 +40,6 @@ func (a *app) workerCommand() *cobra.Command {
 			`raftboard work 'claims/*' -j 8 --until-empty -- sh -c 'read -r path; sha256sum "$path"'`},
 		args: cobra.ArbitraryArgs,
 		run: func(ctx context.Context, args []string) error {
-			defer a.close()
 			switch {
 			case c.ArgsLenAtDash() != 1 || len(args) < 2:
 				return exitcode.Usagef("raftboard work 'claims/*' -- ./worker.sh", "work needs one PATTERN in quotes, then --, then the command")
@@ -61,7 +60,7 @@ func (a *app) workerCommand() *cobra.Command {
 				return err
 			}
 			// This read also refuses a cluster that does not answer. Once the work has begun, it waits for one.
-			described, err := a.describe(ctx, b)
+			described, err := a.describe(ctx)
 			if err != nil && exitcode.From(err) != exitcode.NotFound { // the first write may create the board
 				return err
 			}
