@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/data"
+	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/internal/jsonform"
 )
 
@@ -29,14 +32,14 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 
 func testApp() *app {
 	a := newApp()
-	a.stdin, a.stdout, a.stderr = strings.NewReader(""), &strings.Builder{}, &strings.Builder{}
+	a.console.Stdin, a.console.Stdout, a.console.Stderr = strings.NewReader(""), &strings.Builder{}, &strings.Builder{}
 	return a
 }
 
 func TestEveryHelpFitsAScreenAndHasTwoExamples(t *testing.T) {
 	a := testApp()
 	root := a.root()
-	if n := strings.Count(rootHelp(root), "\n"); n >= 40 {
+	if n := strings.Count(manual.RootHelp(root), "\n"); n >= 40 {
 		t.Errorf("raftboard --help has %d lines", n)
 	}
 	for _, c := range leaves(root) {
@@ -46,7 +49,7 @@ func TestEveryHelpFitsAScreenAndHasTwoExamples(t *testing.T) {
 		var out strings.Builder
 		c.SetOut(&out)
 		c.InitDefaultHelpFlag()
-		help(c, nil)
+		manual.Help(c, nil)
 		if n := strings.Count(out.String(), "\n"); n >= 40 {
 			t.Errorf("%s --help has %d lines", c.CommandPath(), n)
 		}
@@ -66,7 +69,7 @@ func TestEveryHelpFitsAScreenAndHasTwoExamples(t *testing.T) {
 }
 
 func TestTheReferenceIsFresh(t *testing.T) {
-	want := reference(testApp().root())
+	want := manual.Reference(testApp().root())
 	got, err := os.ReadFile("REFERENCE.md")
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +80,7 @@ func TestTheReferenceIsFresh(t *testing.T) {
 }
 
 func TestTheReferenceShowsEveryExampleAsCode(t *testing.T) {
-	got := reference(testApp().root())
+	got := manual.Reference(testApp().root())
 	for _, c := range leaves(testApp().root()) {
 		if c.Hidden || c.Name() == "no-help" {
 			continue
@@ -231,7 +234,7 @@ func TestT73AListenerThatIsNoNodeIsNoNode(t *testing.T) {
 func TestWhatTheNetworkSaidIsShownWithoutItsWrapping(t *testing.T) {
 	const dial = `127.0.0.1:1: connection error: desc = "transport: Error while dialing: dial tcp 127.0.0.1:1: connect: connection refused"; x`
 	for in, want := range map[string]string{dial: "127.0.0.1:1: connection refused; x", "no leader is known": "no leader is known"} {
-		if got := plain(in); got != want {
+		if got := cli.Plain(in); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -241,14 +244,14 @@ func TestUserNamesAreFoldedToTheGrammar(t *testing.T) {
 	for in, want := range map[string]string{"jane": "jane", `CORP\Jane.Doe`: "jane-doe", "_www": "www", "1-x": "x",
 		"Ärger": "rger", "0": "",
 		strings.Repeat("x", 60): strings.Repeat("x", 48)} {
-		if got := foldName(in); got != want {
+		if got := cli.FoldName(in); got != want {
 			t.Errorf("%q: got %q, want %q", in, got, want)
 		}
 	}
 }
 
 func TestLineDiffKeepsTheCommonLines(t *testing.T) {
-	got := strings.Join(lineDiff([]string{"a", "b", "c"}, []string{"a", "x", "c", "d"}), "|")
+	got := strings.Join(data.LineDiff([]string{"a", "b", "c"}, []string{"a", "x", "c", "d"}), "|")
 	if got != " a|-b|+x| c|+d" {
 		t.Errorf("got %s", got)
 	}

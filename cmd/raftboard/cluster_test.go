@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/cmd/raftboard/internal/work"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -180,16 +181,16 @@ func TestAnExpiredLeaseIsRedAndSaysSo(t *testing.T) {
 	due := &boardpb.Lease{Key: "claims/b", State: boardpb.LeaseState_LEASE_STATE_HELD, Owner: "w2", DurationMs: 10_000}
 	for _, row := range []*wirepb.LeaseRow{{Lease: gone}, {Lease: due, ExpiresInMs: 0}} {
 		red := 0
-		for _, cell := range claimRow(row, 1000) {
+		for _, cell := range work.ClaimRow(row, 1000) {
 			if cell.Text == "expired" && cell.Style == render.Bad {
 				red++
 			}
 		}
 		if red != 2 {
-			t.Errorf("%s: %+v", row.GetLease().GetKey(), claimRow(row, 1000))
+			t.Errorf("%s: %+v", row.GetLease().GetKey(), work.ClaimRow(row, 1000))
 		}
 	}
-	soon := claimRow(&wirepb.LeaseRow{Lease: due, ExpiresInMs: 2000, MissedKeepalives: 1}, 1000)
+	soon := work.ClaimRow(&wirepb.LeaseRow{Lease: due, ExpiresInMs: 2000, MissedKeepalives: 1}, 1000)
 	if soon[3].Text != "0m02s !" || soon[3].Style != render.Warn || soon[7].Text != "missed 1 keepalive" {
 		t.Errorf("%+v", soon)
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/internal/cli"
 )
 
 // serveFlagSet gives the flags of serve and the variables that set them.
@@ -20,7 +22,7 @@ func serveFlagSet(t *testing.T) (flags map[string]bool, variables map[string]*pf
 	flags, variables = map[string]bool{}, map[string]*pflag.Flag{}
 	serve.Flags().VisitAll(func(f *pflag.Flag) {
 		flags[f.Name] = true
-		if v := variableOf(f); v != "" {
+		if v := cli.VariableOf(f); v != "" {
 			variables[v] = f
 		}
 	})

@@ -18,6 +18,8 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/server"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway"
@@ -44,7 +46,7 @@ func (a attempt) url() string { return "https://" + a.node.HTTPAddr() }
 func (a attempt) value() string { return `"` + a.text + `"` }
 
 func (a attempt) env() []string {
-	return append((&globals{tls: a.tls, token: a.token}).secureEnv(),
+	return append((&cli.Globals{TLS: a.tls, Token: a.token}).SecureEnv(),
 		"RAFTBOARD_AS="+a.as, "RAFTBOARD_BOARD="+a.board, "RAFTBOARD_ENDPOINTS="+a.node.GRPCAddr(), "RAFTBOARD_URL="+a.url())
 }
 
@@ -198,7 +200,7 @@ func TestOneSetOfRulesBindsEveryFace(t *testing.T) {
 	node, err := transport.Start(t.Context(), cfg)
 	check(err)
 	t.Cleanup(func() { check(node.Stop(context.Background())) })
-	check(awaitReady(t.Context(), node))
+	check(server.AwaitReady(t.Context(), node))
 	operator := attempt{node: node, tls: files["node"]}.dial(t)
 	tokens, worker := map[string]string{}, []boardpb.Role{boardpb.Role_ROLE_WORKER}
 	for _, c := range []*boardpb.Credential{

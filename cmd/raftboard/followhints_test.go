@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 )
 
 var (
@@ -48,7 +49,7 @@ type scriptCommand = func(*testscript.TestScript, bool, []string)
 // then, so a command may meet another state, but it must be neither malformed nor forbidden.
 func runningHints(t *testing.T, exits scriptCommand) scriptCommand {
 	variables := []string{"PATH", "HOME", "TMPDIR"}
-	testApp().root().PersistentFlags().VisitAll(func(f *pflag.Flag) { variables = append(variables, variableOf(f)) })
+	testApp().root().PersistentFlags().VisitAll(func(f *pflag.Flag) { variables = append(variables, cli.VariableOf(f)) })
 	return func(ts *testscript.TestScript, negated bool, args []string) {
 		exits(ts, negated, args)
 		var env []string
@@ -62,7 +63,7 @@ func runningHints(t *testing.T, exits scriptCommand) scriptCommand {
 			// Only the verb and the flags are checked of a form to fill in, of the example after a usage
 			// error, and of what would start a server or call one that the script does not run.
 			if placeholderWord.MatchString(line) || args[0] == "2" || args[0] == "5" || ts.Getenv("DEV_PID") == "" ||
-				!strings.HasPrefix(ts.Getenv("RAFTBOARD_ENDPOINTS"), "127.") || localVerbs.MatchString(strings.TrimPrefix(line, "raftboard ")) {
+				!strings.HasPrefix(ts.Getenv("RAFTBOARD_ENDPOINTS"), "127.") || cli.LocalVerbs.MatchString(strings.TrimPrefix(line, "raftboard ")) {
 				checkForm(ts, line)
 				continue
 			}

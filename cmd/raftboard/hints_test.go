@@ -34,7 +34,7 @@ func flagNames(root *cobra.Command) map[string]bool {
 func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 	known := flagNames(testApp().root())
 	seen := 0
-	for _, dir := range []string{".", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/nextstep"} {
+	for _, dir := range []string{".", "internal/*", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/nextstep"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"raftboard/cmd/raftboard/internal/server"
 )
 
 // The threads of a node have what it asked for only if it asked before they were there: what the process
@@ -26,7 +28,7 @@ func beganAnew(t *testing.T, pid int) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.Contains(string(env), askedToWait+"=")
+	return strings.Contains(string(env), server.AskedToWait+"=")
 }
 
 // A supervisor may have the kernel end a node with itself; what is promised is kept by one thread.

@@ -2,10 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,23 +13,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/manual"
+	"raftboard/cmd/raftboard/internal/server"
 )
-
-// sameSignal is how long a signal that comes again is the same one: timeout sends it to the process and
-// to its group.
-const sameSignal = 200 * time.Millisecond
 
 func main() { os.Exit(realMain()) }
 
 // realMain exists for the test scripts, which run it under the name of the binary.
 func realMain() int {
-	lateTimers()
+	server.LateTimers()
 	if len(os.Args) == 2 && os.Args[1] == job.GuardArg {
 		return guardMain()
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, func() { time.AfterFunc(sameSignal, stop) }) // a second signal ends a command at once
+	context.AfterFunc(ctx, func() { time.AfterFunc(cli.SameSignal, stop) }) // a second signal ends a command at once
 	defer stop()
 	return exitcode.From(run(ctx, os.Args[1:]))
 }
@@ -46,69 +44,70 @@ func run(ctx context.Context, args []string) error {
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		endOnHangup(cmd, end)
-		return a.prepare(cmd, args)
+		return a.console.Prepare(cmd, args)
 	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	a.close()
-	if err != nil && a.command == nil && exitcode.From(err) == exitcode.Other {
+	a.remote.Close()
+	if err != nil && a.console.Command == nil && exitcode.From(err) == exitcode.Other {
 		text := err.Error() // cobra's own: unknown command, arguments
 		if !cmd.HasSubCommands() {
 			text = strings.Replace(text, "unknown command", "unexpected argument", 1)
 		}
-		err = exitcode.Usagef(usageHint(cmd, args), "%s", text)
+		err = exitcode.Usagef(manual.UsageHint(cmd, args), "%s", text)
 	}
-	return a.report(ctx, err)
+	return cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, err)
 }
 
-// usageHint leads to the command that was meant, or shows how this one is called.
-func usageHint(cmd *cobra.Command, args []string) string {
-	if !cmd.HasSubCommands() {
-		return cmd.UseLine() + "   (--help says more)"
+// linked is a constant: the version that the linker was told, with -ldflags "-X main.linked=…",
+// for builds of one source that must be told apart; empty leaves it to the build.
+var linked string
+
+// version is what the build recorded: a tag, or the revision of the source.
+func version() string {
+	if linked != "" {
+		return linked
 	}
-	for distance := 1; distance <= 2; distance++ { // the nearest first
-		cmd.SuggestionsMinimumDistance = distance
-		for _, arg := range args {
-			if near := cmd.SuggestionsFor(arg); len(near) > 0 {
-				return cmd.CommandPath() + " " + slices.Min(near) + "?"
-			}
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return "unknown"
+	}
+	if v := info.Main.Version; v != "" && v != "(devel)" {
+		return v
+	}
+	for _, s := range info.Settings {
+		if s.Key == "vcs.revision" && len(s.Value) >= 12 {
+			return "dev-" + s.Value[:12]
 		}
 	}
-	for _, group := range cmd.Commands() {
-		for _, c := range group.Commands() {
-			if slices.Contains(args, c.Name()) {
-				return c.CommandPath() + "?"
-			}
-		}
-	}
-	return cmd.CommandPath() + " --help"
+	return "dev"
 }
 
-// report says what went wrong: words on stderr, and for programs the refusal itself on stdout.
-func (a *app) report(ctx context.Context, err error) error {
-	if err == nil {
-		return nil
+// endOnHangup makes a closed terminal end a command in order, as SIGTERM does, except under nohup. The
+// commands serve and work give SIGHUP their own meaning.
+func endOnHangup(cmd *cobra.Command, end context.CancelFunc) {
+	if cmd.Name() == "serve" || cmd.Name() == "work" || signal.Ignored(syscall.SIGHUP) {
+		return
 	}
-	if ctx.Err() != nil && (exitcode.From(err) == exitcode.Unavailable || a.in.Interrupted()) { // nobody waited for the answer or the input
-		err = fmt.Errorf("interrupted: %w", context.Canceled)
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP) // for good, because both the shell and the kernel send it
+	go func() {
+		<-hangups
+		end()
+	}()
+}
+
+// guardMain is the process that cleans up if run or work is killed.
+// It frees the items only after it has killed their commands. If no node answers, the leases run out instead.
+func guardMain() int {
+	for _, loop := range job.RunGuard(os.Stdin) {
+		err := run(context.Background(), []string{"loop", "close", loop, "--abandoned"})
+		if err != nil { // feature level 1 has only the plain close
+			err = run(context.Background(), []string{"loop", "close", loop})
+		}
+		if exitcode.From(err) == exitcode.Unavailable {
+			return exitcode.Unavailable
+		}
 	}
-	step := a.advise(ctx, err)
-	line, hint := exitcode.Explain(err)
-	hint = a.withGlobalFlags(hint)
-	if line == "" {
-		return err
-	}
-	a.printRefusal(err, step)
-	w := a.safeErr()
-	fmt.Fprintln(w, plain(line))
-	if data := conflictData(err); data != "" {
-		_, _ = fmt.Fprintln(w, "it now holds: "+data)
-	}
-	if hint != "" && !a.g.quiet {
-		fmt.Fprintln(w, "hint: "+hint)
-	}
-	if e, is := errors.AsType[*exitcode.Refused](err); is && statusLine(e.Result) != "" {
-		fmt.Fprintln(w, statusLine(e.Result))
-	}
-	return err
+	return exitcode.OK
 }

@@ -7,6 +7,8 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/data"
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
@@ -24,14 +26,14 @@ func commandsOnNewNode(t *testing.T) (b *client.Board, run func(status int, stdi
 	return c.Board("default"), func(status int, stdin, line string) (string, string) {
 		t.Helper()
 		a := testApp()
-		a.stdin = strings.NewReader(stdin)
-		defer a.close()
+		a.console.Stdin = strings.NewReader(stdin)
+		defer a.remote.Close()
 		root := a.root()
 		root.SetArgs(append(strings.Fields(line), "--endpoints", addr, "--as", "me", "--timeout", "1m"))
-		if got := exitcode.From(a.report(t.Context(), root.ExecuteContext(t.Context()))); got != status {
-			t.Fatalf("%s: exit code %d, want %d: %s", line, got, status, a.stderr)
+		if got := exitcode.From(cli.Reporter{Console: a.console, Remote: a.remote}.Report(t.Context(), root.ExecuteContext(t.Context()))); got != status {
+			t.Fatalf("%s: exit code %d, want %d: %s", line, got, status, a.console.Stderr)
 		}
-		return fmt.Sprint(a.stdout), fmt.Sprint(a.stderr)
+		return fmt.Sprint(a.console.Stdout), fmt.Sprint(a.console.Stderr)
 	}
 }
 
@@ -94,7 +96,7 @@ func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 	if out, _ := run(0, "", "history facts/big --diff"); !strings.HasSuffix(out, "-old\n+new\n") {
 		t.Errorf("the diff starts with %.100q", out)
 	}
-	run(0, strings.Repeat("x\n", maxDiffLines+1), "append facts/big - --text")
+	run(0, strings.Repeat("x\n", data.MaxDiffLines+1), "append facts/big - --text")
 	if _, said := run(exitcode.Usage, "", "history facts/big --diff"); !strings.Contains(said, "raftboard get facts/big@2 --raw") {
 		t.Errorf("a long diff: %s", said)
 	}
@@ -109,10 +111,10 @@ func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 func TestCompletionSaysThatMoreKeysMatchAndKeepsWhatWasTyped(t *testing.T) {
 	t.Parallel()
 	b, run := commandsOnNewNode(t)
-	run(0, strings.Repeat("x\n", maxCompletions+1), "post --from - --key claims/cpu-{@row}")
+	run(0, strings.Repeat("x\n", cli.MaxCompletions+1), "post --from - --key claims/cpu-{@row}")
 	run(0, "", "post claims/gpu 1")
 	for typed, want := range map[string]string{"claims/": " claims/ _activeHelp_ more keys match", "claims/g": "[claims/gpu]", "": "[_activeHelp_"} {
-		if got := fmt.Sprint(testApp().claimsStartingWith(t.Context(), b, typed)); !strings.Contains(got, want) {
+		if got := fmt.Sprint(cli.Completer{Remote: testApp().remote}.ClaimsStartingWith(t.Context(), b, typed)); !strings.Contains(got, want) {
 			t.Errorf("%q: got %s, want %s", typed, got, want)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/node/tracefile"
 )
@@ -149,7 +150,7 @@ func TestASecondSignalEndsADrainAtOnce(t *testing.T) {
 	b.signal(syscall.SIGTERM)
 	b.says("stopping")
 	b.signal(syscall.SIGTERM) // so soon it is the same one
-	again := time.AfterFunc(2*sameSignal, func() { b.signal(syscall.SIGTERM) })
+	again := time.AfterFunc(2*cli.SameSignal, func() { b.signal(syscall.SIGTERM) })
 	defer again.Stop()
 	if status := b.ends(); status != 130 {
 		t.Errorf("exit status %d, want 130", status)

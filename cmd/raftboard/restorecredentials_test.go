@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/cmd/raftboard/internal/boards"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -18,7 +19,7 @@ func TestARestoreNeitherRevivesNorProlongsACredential(t *testing.T) {
 		{Id: "registered again", Certificate: "scout"},
 	}}
 	live := &boardpb.ClusterRecord{Credentials: []*boardpb.Credential{{Id: "revoked since", RevokedBy: "op"}, {Id: "new", Certificate: "scout"}}}
-	got := missingCredentials(saved, live)
+	got := boards.MissingCredentials(saved, live)
 	if len(got) != 2 || got[0].TtlMs != 0 || got[1].TtlMs > 5*hour || got[1].TtlMs < 4*hour {
 		t.Fatalf("want the endless one, and one with five hours left; got %v", got)
 	}

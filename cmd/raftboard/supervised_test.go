@@ -9,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -45,18 +44,4 @@ func TestANodeAsksForTimeToStartAndOutlivesTheReaderOfItsLog(t *testing.T) {
 	check(log.Close())
 	check(cmd.Process.Signal(syscall.SIGTERM))
 	check(cmd.Wait())
-}
-
-func TestALongStartKeepsAskingForTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		node, systemd := net.Pipe()
-		started := (&notifier{conn: node}).extendStart()
-		defer started()
-		for began := time.Now(); time.Since(began) < time.Hour; {
-			asked := time.Now()
-			if _, err := systemd.Read(make([]byte, 100)); err != nil || time.Since(asked) >= startExtension {
-				t.Fatalf("systemd waited for %v: %v", time.Since(asked), err)
-			}
-		}
-	})
 }

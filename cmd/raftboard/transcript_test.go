@@ -16,8 +16,8 @@ type said struct {
 	lines   []string // "…" stands for anything in a line, "(exit N)" at the end for a status that is not 0
 }
 
-// transcript reads the block of a text whose first line is a comment with this title.
-func transcript(text, title string) (all []said) {
+// consoleBlock reads the block of a text whose first line is a comment with this title.
+func consoleBlock(text, title string) (all []said) {
 	_, text, _ = strings.Cut(text, "```console\n# "+title+"\n")
 	text, _, _ = strings.Cut(text, "```")
 	for line := range strings.Lines(text) {
@@ -38,7 +38,7 @@ func transcript(text, title string) (all []said) {
 func cmdTranscript(ts *testscript.TestScript, _ bool, args []string) {
 	text, err := os.ReadFile(args[0])
 	ts.Check(err)
-	all := transcript(string(text), args[1])
+	all := consoleBlock(string(text), args[1])
 	if len(all) == 0 {
 		ts.Fatalf("%s has no transcript %q", args[0], args[1])
 	}

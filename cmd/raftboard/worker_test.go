@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -82,7 +83,7 @@ func (c commandLine) awaitLine(key string, n int) {
 	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
 	defer cancel()
 	for strings.Count(c.run("why", key), " in the line") != n {
-		c.check(pause(ctx, 250*time.Millisecond))
+		c.check(cli.Pause(ctx, 250*time.Millisecond))
 	}
 }
 
@@ -135,7 +136,7 @@ func TestWorkLeavesNoProcessBehind(t *testing.T) {
 		c.signalGroup(worker, s)
 		if s != syscall.SIGKILL {
 			worker.says("draining")
-			c.check(pause(t.Context(), 2*sameSignal)) // any sooner, it counts as the same signal
+			c.check(cli.Pause(t.Context(), 2*cli.SameSignal)) // any sooner, it counts as the same signal
 			c.signalGroup(worker, s)
 			worker.says("given back claims/a")
 			c.endsWith(130, worker)
@@ -175,7 +176,7 @@ func TestHoweverRunOrWorkEndsTheChildStopsAndTheItemIsFree(t *testing.T) {
 			c.endsWith(130, process)
 		} else {
 			process.says("ignoring")
-			c.check(pause(t.Context(), 2*sameSignal))
+			c.check(cli.Pause(t.Context(), 2*cli.SameSignal))
 			c.signalGroup(process, ending.second)
 		}
 		c.check(alive.SetReadDeadline(time.Now().Add(time.Minute)))
@@ -301,7 +302,7 @@ func TestWorkersHashEveryFileThoughTheLeaderAndOneOfThemAreKilled(t *testing.T) 
 	}
 	var list []byte
 	want := map[string]int{}
-	c.check(filepath.WalkDir(fromRoot(dir)+"/", func(path string, entry fs.DirEntry, err error) error {
+	c.check(filepath.WalkDir(cli.FromRoot(dir)+"/", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}

@@ -1,0 +1,236 @@
+package agents
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// filesCommand groups the verbs of shared files.
+func (a *app) filesCommand() *cobra.Command {
+	return cli.Noun("files", "Shared files: text that several agents read and write, and never overwrite unseen",
+		a.filesViewCommand(), a.filesCreateCommand(), a.filesStrReplaceCommand(), a.filesInsertCommand(), a.filesAppendCommand(),
+		a.filesDeleteCommand(), a.filesRenameCommand(), a.filesNoticeCommand(), a.filesInstructionsCommand())
+}
+
+// file sends an operation on files and prints what it says, which ends with the files that others
+// changed.
+func (a *app) file(ctx context.Context, cmd *boardpb.Command) error {
+	r, err := a.remote.Apply(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	return a.console.PrintResult(r, r.GetFile().GetText())
+}
+
+func (a *app) filesViewCommand() *cobra.Command {
+	var raw bool
+	c := cli.Leaf(cli.Verb{Use: "view [PATH|ID[@VERSION]] [FIRST [LAST]]", Short: "Show a file, or list a directory; without a path all files",
+		Long: "What --loop was shown completely it has seen, and may replace, insert into, rename and delete. An earlier version is named\n" +
+			"by the file's id, as far as it is kept; who looks at one has not seen the file.",
+		Examples: [2]string{`raftboard files view /shared_memory/plan.md --loop $LOOP`,
+			`raftboard files view f-3@2 1 20`},
+		Args: cobra.MaximumNArgs(3),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.FileView{Path: state.FilesRoot}
+			if len(args) > 0 {
+				op.Path = args[0]
+				for _, text := range args[1:] {
+					n, err := lineNumber(text)
+					if err != nil {
+						return err
+					}
+					op.ViewRange = append(op.ViewRange, n)
+				}
+				if len(args) == 2 {
+					op.ViewRange = append(op.ViewRange, -1) // to the end
+				}
+			}
+			if strings.Contains(op.Path, "@") {
+				return a.earlierFile(ctx, op, raw)
+			}
+			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: op}})
+			switch {
+			case err != nil:
+				return err
+			case !raw:
+				return a.console.PrintResult(r, r.GetFile().GetText())
+			case r.GetFile().GetDeleted(), r.GetValueGone(): // no output would pass for an empty file
+				message, _, _ := strings.Cut(r.GetFile().GetText(), "\n")
+				return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, message, "raftboard files view lists the files there are")
+			case r.GetFile().GetPath() == "":
+				return exitcode.Usagef("leave --raw out to list its files", "%s is a directory, which has no text", op.Path)
+			}
+			return a.console.Raw(r.GetValue(), false)
+		}})
+	c.Flags().BoolVar(&raw, "raw", false, "the text alone, byte for byte")
+	return c
+}
+
+// earlierFile prints a version of a file, which is a read and no operation on it.
+func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView, raw bool) error {
+	id, _, _ := strings.Cut(op.Path, "@")
+	if _, is := state.ParseFileID(id); !is {
+		return exitcode.Usagef("raftboard files view lists the ids", "%q: a version is named by the id of its file, as f-3@2", op.Path)
+	}
+	q := &wirepb.ContentQuery{Key: "file:" + op.Path, LimitBytes: state.MaxFileBytes}
+	if len(op.ViewRange) > 0 {
+		q.FromLine, q.ToLine = uint64(max(0, op.ViewRange[0])), uint64(max(0, op.ViewRange[1]))
+	}
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	c, read, err := b.Content(ctx, q, a.remote.Reading())
+	if err != nil {
+		return cli.Refused(err)
+	}
+	if raw {
+		return a.console.Raw([]byte(c.GetContent()), false)
+	}
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: "file:" + id, Version: c.GetVersion(), Rev: read.Rev, Author: c.GetAuthor(),
+		AuthorWallMs: c.GetWallMs(), Value: []byte(c.GetContent()), File: &boardpb.FileAnswer{Lines: uint32(c.GetLines())}}
+	return a.console.PrintResult(r, c.GetText())
+}
+
+func lineNumber(text string) (int64, error) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return 0, exitcode.Usagef("lines count from 1", "%q is no number of a line", text)
+	}
+	return n, nil
+}
+
+func (a *app) filesCreateCommand() *cobra.Command {
+	var file string
+	c := cli.Leaf(cli.Verb{Use: "create PATH|ID TEXT|-", Short: "Make a file, or replace one that --loop has seen as it is",
+		Long: "If others changed it since, nothing is written: exit 4. Every text is taken as it is, but for line ends, which become \\n.",
+		Examples: [2]string{`raftboard files create /shared_memory/plan.md "1. measure"`,
+			`raftboard files create /shared_memory/plan.md --file plan.md --loop $LOOP`},
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			text, err := cli.ReadText(args[1:], file, a.console.In.Bytes)
+			if err != nil {
+				return err
+			}
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileCreate{FileCreate: &boardpb.FileCreate{Path: args[0], Text: text}}})
+		}})
+	c.Flags().StringVar(&file, "file", "", "read the text from this file")
+	return c
+}
+
+func (a *app) filesStrReplaceCommand() *cobra.Command {
+	var oldFile, newFile string
+	c := cli.Leaf(cli.Verb{Use: "str-replace PATH|ID OLD [NEW]", Short: "Replace a text that the file has exactly once",
+		Long: "It needs no view: the place is found when the write commits. Without NEW the text is deleted.",
+		Examples: [2]string{`raftboard files str-replace /shared_memory/plan.md "1. measure" "1. measured"`,
+			`raftboard files str-replace /shared_memory/plan.md --old-file old.txt --new-file new.txt`},
+		Args: cobra.RangeArgs(1, 3),
+		Run: func(ctx context.Context, args []string) error {
+			old, err := cli.ReadText(args[1:min(2, len(args))], oldFile, a.console.In.Bytes)
+			if err != nil {
+				return err
+			}
+			now := ""
+			if rest := args[min(2, len(args)):]; len(rest) > 0 || newFile != "" {
+				if now, err = cli.ReadText(rest, newFile, a.console.In.Bytes); err != nil {
+					return err
+				}
+			}
+			op := &boardpb.FileStrReplace{Path: args[0], OldStr: old, NewStr: now}
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileStrReplace{FileStrReplace: op}})
+		}})
+	c.Flags().StringVar(&oldFile, "old-file", "", "read the old text from this file")
+	c.Flags().StringVar(&newFile, "new-file", "", "read the new text from this file")
+	return c
+}
+
+func (a *app) filesInsertCommand() *cobra.Command {
+	var file string
+	c := cli.Leaf(cli.Verb{Use: "insert PATH|ID LINE TEXT|-", Short: "Put lines behind a line of a file that --loop has seen as it is",
+		Examples: [2]string{`raftboard files insert /shared_memory/plan.md 0 "# Plan" --loop $LOOP`,
+			`date | raftboard files insert /shared_memory/plan.md 2 - --loop $LOOP`},
+		Args: cobra.RangeArgs(2, 3),
+		Run: func(ctx context.Context, args []string) error {
+			line, err := lineNumber(args[1])
+			if err != nil {
+				return err
+			}
+			text, err := cli.ReadText(args[2:], file, a.console.In.Bytes)
+			if err != nil {
+				return err
+			}
+			op := &boardpb.FileInsert{Path: args[0], InsertLine: &line, InsertText: text}
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileInsert{FileInsert: op}})
+		}})
+	c.Flags().StringVar(&file, "file", "", "read the text from this file")
+	return c
+}
+
+func (a *app) filesAppendCommand() *cobra.Command {
+	var file string
+	c := cli.Leaf(cli.Verb{Use: "append PATH|ID TEXT|-", Short: "Add lines at the end of a file, or make it; it never conflicts",
+		Examples: [2]string{`raftboard files append /shared_memory/log.txt "found it: port 8970"`,
+			`make test | raftboard files append /shared_memory/log.txt -`},
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			text, err := cli.ReadText(args[1:], file, a.console.In.Bytes)
+			if err != nil {
+				return err
+			}
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileAppend{FileAppend: &boardpb.FileAppend{Path: args[0], Text: text}}})
+		}})
+	c.Flags().StringVar(&file, "file", "", "read the text from this file")
+	return c
+}
+
+func (a *app) filesDeleteCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "delete PATH|ID", Short: "Delete a file, or a directory with its files, that --loop has seen as they are",
+		Examples: [2]string{`raftboard files delete /shared_memory/old.md --loop $LOOP`, `raftboard files delete /shared_memory/drafts --loop $LOOP`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileDelete{FileDelete: &boardpb.FileDelete{Path: args[0]}}})
+		}})
+}
+
+func (a *app) filesRenameCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "rename PATH|ID NEWPATH", Short: "Move a file or a directory to a path where nothing is",
+		Examples: [2]string{`raftboard files rename /shared_memory/a.md /shared_memory/b.md --loop $LOOP`,
+			`raftboard files rename /shared_memory/drafts /shared_memory/done --loop $LOOP`},
+		Args: cobra.ExactArgs(2),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.FileRename{Path: args[0], NewPath: args[1]}
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileRename{FileRename: op}})
+		}})
+}
+
+func (a *app) filesNoticeCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "notice", Short: "Between two turns of an agent: what others changed since the last notice",
+		Long:     "Mostly nothing. What it prints belongs into a user's message. Each change is told once, and not to the loop of a subagent.",
+		Examples: [2]string{`raftboard files notice --loop $LOOP`, `raftboard files notice --loop $LOOP --as scout`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if a.g.Loop == "" {
+				return exitcode.Usagef("raftboard loop open", "a notice says what a loop has not seen: name it with --loop or RAFTBOARD_LOOP")
+			}
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileNotice{FileNotice: &boardpb.FileNotice{}}})
+		}})
+}
+
+func (a *app) filesInstructionsCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "instructions", Short: "How to work with shared files, for the preamble of an agent",
+		Long:     "A fixed text with the agent's own name: nothing in it was written by another. raftboard schema --tools has the tools it names.",
+		Examples: [2]string{`raftboard files instructions --as scout`, `raftboard files instructions --as scout > scout-preamble.txt`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileInstructions{FileInstructions: &boardpb.FileInstructions{}}})
+		}})
+}

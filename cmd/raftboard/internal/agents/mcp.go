@@ -1,0 +1,74 @@
+package agents
+
+import (
+	"cmp"
+	"context"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/fsm/state"
+	"raftboard/internal/gateway/mcp"
+	"raftboard/internal/gateway/toolset"
+)
+
+// mcpOptions are the flags that the bridge and its configuration share.
+type mcpOptions struct{ toolsets, agent string }
+
+func (o *mcpOptions) declare(fs *pflag.FlagSet) {
+	fs.StringVar(&o.toolsets, "toolsets", "", "tools to add to the default sixteen: phases, transcript or all, with commas")
+	fs.StringVar(&o.agent, "agent", "", "a name for one running agent; the bridge, HTTP calls and hooks under that name share a loop")
+}
+
+func (o *mcpOptions) check(fs *pflag.FlagSet) (err error) {
+	fs.Visit(func(f *pflag.Flag) {
+		if strings.Contains(f.Value.String(), "${") { // the message leaves the value out, since it may be a token
+			err = exitcode.Usagef("export the variable and start the host again, or remove it from the host's configuration",
+				"%s holds a literal ${…}, so its variable was not set", strings.TrimSuffix("--"+f.Name+" or "+cli.VariableOf(f), " or "))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if why := state.CheckName(o.agent); o.agent != "" && why != "" {
+		return exitcode.Usagef("--agent scout", "--agent %q is not a valid name: %s", o.agent, why)
+	}
+	if _, err := toolset.NewCatalog().Select(o.toolsets); err != nil {
+		return exitcode.Usagef("--toolsets phases,transcript", "--toolsets %q names an unknown toolset", o.toolsets)
+	}
+	return nil
+}
+
+func (a *app) mcpCommand() *cobra.Command {
+	var o mcpOptions
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "mcp", Short: "Serve the board's tools to one agent by MCP, on stdin and stdout",
+		Long: "An agent's host starts this bridge. It renews the agent's leases while it runs, gives them back when it ends,\n" +
+			"and keeps running while nodes fail. Give each agent its own name with --as, or its own token.",
+		Examples: [2]string{`raftboard mcp --as scout`, `raftboard mcp -b apollo --toolsets phases,transcript`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if err := o.check(c.Flags()); err != nil {
+				return err
+			}
+			cfg, err := a.remote.ClientConfig()
+			if err != nil {
+				return err
+			}
+			cfg.Name, cfg.User = "raftboard-mcp/"+a.version, cmp.Or(a.g.AsName(), o.agent, cfg.User)
+			if a.console.StdinTerminal {
+				a.console.Warn("waiting for MCP messages; to connect an agent, run: raftboard mcp config --help")
+			}
+			// A dead host must not end the process before it has given its leases back.
+			signal.Ignore(syscall.SIGPIPE)
+			return mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Toolsets: o.toolsets, Version: a.version}.Serve(ctx, a.console.Stdin, a.console.Stdout)
+		}})
+	o.declare(c.Flags())
+	c.AddCommand(a.mcpConfigCommand())
+	return c
+}

@@ -1,0 +1,222 @@
+package boards
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/nextstep"
+)
+
+func (a *app) boardSnapshotCommand() *cobra.Command {
+	var to string
+	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Write all that a board holds, as it is at one rev, as JSON lines (operator)",
+		Long: "History, leases, loops and events are in it. Its last line says how many records there are and what they sum up to,\n" +
+			"so that a cut file is noticed. With --to the file appears only when it is whole, and an existing one is not replaced.",
+		Examples: [2]string{`raftboard board snapshot apollo --to apollo.jsonl`,
+			`raftboard board snapshot apollo | jq -r 'select(.entry.key == "plan") | .value'`},
+		Args: cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			b, err := a.boardOf(ctx, args)
+			if err != nil {
+				return err
+			}
+			if userfile.IsStdout(to) { // without the check, which holds the whole board in memory
+				return a.console.Save(to, "", userfile.Content{Write: exportOf(ctx, b, nil).Write})
+			}
+			return a.saveExport(ctx, b, to)
+		}})
+	c.Flags().StringVar(&to, "to", "-", "file to write; - is standard output")
+	c.ValidArgsFunction = a.completer.Boards
+	return c
+}
+
+// replayHint is for a name that is taken.
+func replayHint(path string) string {
+	return "; raftboard board replay " + nextstep.Quote(path) + " shows what it is"
+}
+
+// exportOf is a board as the content of a file. Its check replays the export and fills in head.
+func exportOf(ctx context.Context, b *client.Board, head *client.Exported) userfile.Content {
+	return userfile.Content{Write: func(w io.Writer) error {
+		_, err := b.Export(ctx, w)
+		return exportError(err)
+	}, Check: func(r io.Reader) (err error) {
+		_, *head, err = replayExport("the copy", r)
+		return err
+	}}
+}
+
+// saveExport writes a board to a new file, folded once before it counts.
+func (a *app) saveExport(ctx context.Context, b *client.Board, path string) error {
+	var head client.Exported
+	if err := a.console.Save(path, replayHint(path), exportOf(ctx, b, &head)); err != nil {
+		return err
+	}
+	return a.console.PrintSaved(path, exportObject(path, head), exportLine(path, head, "saved"))
+}
+
+// closeBoard cannot be undone, so it saves the open board first. The final state then replaces that copy.
+// Standard output can be written only once, which must be after the last write to the board.
+func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string) error {
+	var head client.Exported
+	export, toFile := exportOf(ctx, c.Board(name), &head), !userfile.IsStdout(path)
+	if toFile {
+		if err := userfile.Create(path, replayHint(path), export); err != nil {
+			return err
+		}
+	}
+	_, err := cli.Settled(c.CloseBoard(ctx, name))
+	switch {
+	case err != nil:
+	case toFile:
+		err = userfile.Replace(path, export)
+	default:
+		err = a.console.Save(path, "", export)
+	}
+	if err == nil {
+		return a.console.PrintSaved(path, exportObject(path, head), exportLine(path, head, "closed the board and saved"))
+	}
+	if toFile {
+		a.console.Warn("warning: %s is a copy from just before the close, and may lack the last writes", path)
+	}
+	a.console.Suggest("nothing was deleted; to finish: raftboard board close %s --to NEW_FILE --yes", name)
+	return err
+}
+
+func (a *app) boardCloseCommand() *cobra.Command {
+	var to string
+	var yes cli.ConfirmFlags
+	c := cli.Leaf(cli.Verb{Use: "close NAME", Short: "End a board, and write all it holds as JSON lines (operator)",
+		Long: "From then on writes are refused as stopping and reads go on. The file is that of raftboard board snapshot. If it\n" +
+			"cannot be written, the board stays open. With --to - the board is closed first. Closing it again changes nothing.",
+		Examples: [2]string{`raftboard board close apollo --yes`, `raftboard board close apollo --to /backup/apollo.jsonl --yes`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			name := args[0]
+			if to == "" {
+				to = name + ".jsonl"
+			}
+			if ok, err := a.console.Confirm(yes, "close board "+name+": it will take no writes"); !ok {
+				return err
+			}
+			a.console.ClaimStdout(to)
+			c, err := a.remote.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			return a.closeBoard(ctx, c, name, to)
+		}})
+	c.Flags().StringVar(&to, "to", "", "file for the snapshot, or - for standard output; NAME.jsonl if not given")
+	yes.Declare(c.Flags())
+	c.ValidArgsFunction = a.completer.Boards
+	return c
+}
+
+func (a *app) boardStopCommand() *cobra.Command {
+	var yes cli.ConfirmFlags
+	c := cli.Leaf(cli.Verb{Use: "stop NAME", Short: "End a board without a snapshot: all writes and waits end, reads go on (operator)",
+		Long:     "What raftboard board close does, without the file. Both can follow it: a stopped board stays as it is.",
+		Examples: [2]string{`raftboard board stop apollo`, `raftboard board stop apollo --yes`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if ok, err := a.console.Confirm(yes, "stop board "+args[0]+": it will take no writes"); !ok {
+				return err
+			}
+			return a.admin(ctx, "stopped board "+args[0], func(c *client.Client) (*boardpb.Result, error) { return c.CloseBoard(ctx, args[0]) })
+		}})
+	yes.Declare(c.Flags())
+	c.ValidArgsFunction = a.completer.Boards
+	return c
+}
+
+func (a *app) boardForkCommand() *cobra.Command {
+	var at uint64
+	c := cli.Leaf(cli.Verb{Use: "fork NAME NEWNAME", Short: "Make a board of what another holds, or held at a rev (operator)",
+		Long: "Keys with their history, items and marks come along; loops, counters and events do not, and work that was held is\n" +
+			"free. The fork goes on from that rev; versions and generations go on above those of NAME, so none is given twice.",
+		Examples: [2]string{`raftboard board fork apollo retry`, `raftboard board fork apollo retry --at-rev 41`},
+		Args:     cobra.ExactArgs(2),
+		Run: func(ctx context.Context, args []string) error {
+			return a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *client.Client) (*boardpb.Result, error) {
+				return c.ForkBoard(ctx, args[0], args[1], at)
+			})
+		}})
+	c.Flags().Uint64Var(&at, "at-rev", 0, "as it was right after this rev, as far as history is kept; 0 is now")
+	c.ValidArgsFunction = a.completer.Boards
+	return c
+}
+
+func exportError(err error) error {
+	if errors.Is(err, client.ErrExportDamaged) {
+		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: err.Error(), Hint: "take it again"}
+	}
+	return cli.Refused(err)
+}
+
+func (a *app) boardReplayCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "replay FILE", Short: "Fold a snapshot of a board without a server, and print the digest it comes to",
+		Long:     "The digest is the one that raftboard board describe showed at that rev. A file that is cut off or changed is refused.",
+		Examples: [2]string{`raftboard board replay apollo.jsonl`, `raftboard board replay apollo.jsonl -o json`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(_ context.Context, args []string) error {
+			_, head, err := a.replayed(args[0])
+			if err != nil {
+				return err
+			}
+			return a.console.Out.Print(render.View{Object: exportObject(args[0], head), Names: args, Text: exportLine(args[0], head, "replayed")})
+		}})
+}
+
+// replayed is the board that an export holds. The digest of what it comes to is the one its
+// first line names, or it is refused.
+func (a *app) replayed(path string) (*state.Board, client.Exported, error) {
+	f, err := a.console.In.Open(path)
+	if err != nil {
+		return nil, client.Exported{}, err
+	}
+	defer func() { _ = f.Close() }()
+	return replayExport(userfile.Label(path), userfile.Decoded(f))
+}
+
+func replayExport(label string, r io.Reader) (*state.Board, client.Exported, error) {
+	bad := func(format string, args ...any) error {
+		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: label + ": " + fmt.Sprintf(format, args...),
+			Hint: "raftboard board snapshot NAME --to FILE makes a new one; a file of all boards is for raftboard snapshot restore"}
+	}
+	fold := state.NewReplay()
+	head, err := client.ReadExport(r, fold.Take)
+	if err != nil {
+		return nil, head, bad("%v", err)
+	}
+	b, err := fold.Board(head.Board)
+	switch {
+	case err != nil:
+		return nil, head, bad("%v", err)
+	case b == nil:
+		return nil, head, bad("it holds no head of board %q", head.Board)
+	}
+	if got := fmt.Sprintf("%x", b.Digest()); got != head.Digest || b.Rev() != head.Rev {
+		return nil, head, bad("it comes to digest %s at rev %d, its first line says %s at rev %d", got, b.Rev(), head.Digest, head.Rev)
+	}
+	return b, head, nil
+}
+
+func exportObject(path string, h client.Exported) render.Object {
+	return render.Obj("file", path, "board", h.Board, "incarnation", h.Incarnation, "rev", h.Rev, "records", h.Records,
+		"digest", h.Digest, "sha256", h.SHA256, "time", render.Time(h.WallMs))
+}
+
+func exportLine(path string, h client.Exported, did string) string {
+	return fmt.Sprintf("%s %s  board %s  rev %d  %d records  digest %s", did, path, h.Board, h.Rev, h.Records, h.Digest)
+}

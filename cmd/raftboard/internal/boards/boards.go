@@ -1,0 +1,323 @@
+package boards
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/jsonform"
+)
+
+type app struct {
+	g         *cli.Globals
+	console   *cli.Console
+	remote    *cli.Remote
+	completer cli.Completer
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
+	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
+	return []*cobra.Command{a.agentPromptCommand(), a.memberCommand(), a.snapshotCommand(), a.boardCommand(), a.schemaCommand(),
+		a.statsCommand()}
+}
+
+func (a *app) boardCommand() *cobra.Command {
+	return cli.Noun("board", "Boards: create, list, describe, settings, compact, snapshot, replay, close, fork, delete", a.boardCreateCommand(),
+		a.boardListCommand(), a.boardDescribeCommand(), a.boardSettingsCommand(), a.boardCompactCommand(),
+		a.boardSnapshotCommand(), a.boardReplayCommand(), a.boardImportCommand(), a.boardStopCommand(), a.boardCloseCommand(), a.boardForkCommand(),
+		a.boardDeleteCommand())
+}
+
+// schemaFile is the written form of a board's namespaces and limits, in JSON or YAML.
+type schemaFile struct {
+	jsonform.Schema `yaml:",inline"`
+	FileRate        yaml.Node `yaml:"file_rate"`
+}
+
+// applyFileRate reads file_rate: a list of writes and seconds, or null for no limit.
+func (f *schemaFile) applyFileRate() error {
+	if f.FileRate.IsZero() {
+		return nil
+	}
+	if f.FileRate.Tag == "!!null" {
+		f.AnyFileRate = 1
+		return nil
+	}
+	var rate []uint32
+	if err := f.FileRate.Decode(&rate); err != nil || len(rate) != 2 || rate[0] == 0 || rate[1] == 0 || rate[1] > state.MaxFileWindowMs/1000 {
+		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("file_rate (line %d) is a list of writes and seconds, at most %d, or null",
+			f.FileRate.Line, state.MaxFileWindowMs/1000), "file_rate: [60, 60]")
+	}
+	f.FileWrites, f.FileWindowMS = rate[0], rate[1]*1000
+	return nil
+}
+
+// readSchema reads the file of --schema. A member it does not know is an error with its line.
+func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
+	var f schemaFile
+	if err := a.console.In.Decode(source, "raftboard schema -o json shows the form", &f); err != nil {
+		return nil, err
+	}
+	if err := f.applyFileRate(); err != nil {
+		return nil, err
+	}
+	if _, err := surfaces(f.Without); err != nil {
+		return nil, err
+	}
+	s, err := f.Settings()
+	if err != nil {
+		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("%s: %v", source, err), "")
+	}
+	return s, nil
+}
+
+func (a *app) boardCreateCommand() *cobra.Command {
+	var schema string
+	c := cli.Leaf(cli.Verb{Use: "create NAME", Short: "Create a board (operator)",
+		Long:     "Without --schema it gets the default namespaces: raftboard schema -o json shows them in the form that --schema reads.",
+		Examples: [2]string{`raftboard board create apollo`, `raftboard board create apollo --schema apollo.yaml`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			var settings *boardpb.BoardSettings
+			if schema != "" {
+				var err error
+				if settings, err = a.readSchema(schema); err != nil {
+					return err
+				}
+			}
+			return a.admin(ctx, "created board "+args[0], func(c *client.Client) (*boardpb.Result, error) {
+				return c.CreateBoard(ctx, args[0], settings)
+			})
+		}})
+	c.Flags().StringVar(&schema, "schema", "", "file (JSON or YAML) with namespaces and limits; - is standard input")
+	return c
+}
+
+// admin sends a command about boards and prints its answer.
+func (a *app) admin(ctx context.Context, did string, send func(*client.Client) (*boardpb.Result, error)) error {
+	c, err := a.remote.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	r, err := cli.Settled(send(c))
+	if err != nil {
+		return err
+	}
+	return a.console.PrintResult(r, did)
+}
+
+func (a *app) boardListCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "list", Short: "The boards of the cluster",
+		Examples: [2]string{`raftboard board list`, `raftboard board list -o name`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			c, err := a.remote.Connect(ctx)
+			if err != nil {
+				return err
+			}
+			answer, err := c.Boards(ctx)
+			if err != nil {
+				return cli.Refused(err)
+			}
+			view := render.View{Table: cli.BoardTable(answer.GetBoards())}
+			for _, b := range answer.GetBoards() {
+				view.Names = append(view.Names, b.GetName())
+			}
+			view.SetList(jsonform.Boards(answer.GetBoards()), "boards")
+			return a.console.Out.Print(view)
+		}})
+}
+
+// boardOf is the board named as argument, else that of -b.
+func (a *app) boardOf(ctx context.Context, args []string) (*client.Board, error) {
+	if len(args) == 1 {
+		a.g.Board = args[0]
+	}
+	return a.remote.Board(ctx)
+}
+
+func (a *app) boardDescribeCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "describe [NAME]", Short: "Numbers, limits and namespaces of a board",
+		Examples: [2]string{`raftboard board describe`, `raftboard board describe apollo -o yaml`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if _, err := a.boardOf(ctx, args); err != nil {
+				return err
+			}
+			answer, err := a.remote.Describe(ctx)
+			if err != nil {
+				return err
+			}
+			h := answer.GetHead()
+			settings := jsonform.EffectiveSettings(h.GetSettings())
+			o := render.From(jsonform.Description(a.g.Board, answer))
+			table := namespaceTable(settings, answer.GetCounts())
+			table.Title = fmt.Sprintf("BOARD %s   %s   rev %d   %s of %s   incarnation %s", a.g.Board, cli.StateWord(h.GetClosedRev()), h.GetRev(),
+				render.Bytes(h.GetLiveBytes()),
+				render.Bytes(settings.GetMaxBoardBytes()), render.Or(h.GetIncarnation()))
+			if h.GetExecution() != "" {
+				table.Title += "   execution " + h.GetExecution()
+			}
+			table.Title += fmt.Sprintf("   digest %x", answer.GetDigest())
+			return a.console.Out.Print(render.View{Object: o, Names: []string{a.g.Board}, Table: table})
+		}})
+	c.ValidArgsFunction = a.completer.Boards
+	return c
+}
+
+func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts) *render.Table {
+	t := &render.Table{Columns: render.Cols("NAMESPACE", "MODE", "WRITER", "LEASE", "+MAX VALUE", "ENTRIES", "PURPOSE")}
+	for _, ns := range s.GetNamespaces() {
+		lease := ""
+		if ns.GetMode() == boardpb.Mode_MODE_LEASED {
+			lease = render.Duration(cli.CommonLease.Milliseconds())
+			if ns.GetLeaseMs() > 0 {
+				lease = render.Duration(ns.GetLeaseMs())
+			}
+		}
+		t.Row(ns.GetPattern(), jsonform.ModeWord(ns.GetMode()), ns.GetWriter(), lease, render.Bytes(cmp.Or(ns.GetMaxValueBytes(),
+			s.GetMaxValueBytes())),
+			cli.Num(jsonform.CountsOf(counts, ns.GetPattern()).GetEntries()), ns.GetPurpose())
+	}
+	return t
+}
+
+func (a *app) schemaCommand() *cobra.Command {
+	var prompt, tools bool
+	c := cli.Leaf(cli.Verb{Use: "schema", Short: "The namespaces of the board: who may write what, and how",
+		Long: "--tools prints what a host hands to a model: name, description and JSON Schema of each tool, as JSON. What the\n" +
+			"model then calls runs with raftboard tool. UseTool of the Go client runs those of client.Tools.",
+		Examples: [2]string{`raftboard schema --prompt`, `raftboard schema --tools`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if tools && prompt {
+				return exitcode.Usagef("leave out one of them", "--prompt and --tools exclude each other")
+			}
+			if prompt {
+				return a.printPrompt(ctx, schemaPrompt)
+			}
+			answer, err := a.remote.Describe(ctx)
+			if err != nil {
+				return err
+			}
+			if tools {
+				return a.printTools(answer.GetHead().GetSettings())
+			}
+			s := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
+			var names []string
+			for _, ns := range s.GetNamespaces() {
+				names = append(names, ns.GetPattern())
+			}
+			return a.console.Out.Print(render.View{Object: render.From(jsonform.Settings(s, nil)), Names: names, Table: namespaceTable(s,
+				answer.GetCounts())})
+		}})
+	c.Flags().BoolVar(&prompt, "prompt", false, "as text for the prompt of an agent, with the rules of reading and writing")
+	c.Flags().BoolVar(&tools, "tools", false, "the tools that a model may call, as JSON")
+	return c
+}
+
+func (a *app) printTools(settings *boardpb.BoardSettings) error {
+	tools, err := toolset.NewCatalog().Select("")
+	if err != nil {
+		return cli.Refused(err)
+	}
+	raw, err := json.MarshalIndent(tools.OfferedBy(settings), "", "  ")
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(a.console.Stdout, string(raw))
+	return err
+}
+
+func (a *app) boardSettingsCommand() *cobra.Command {
+	var schema string
+	c := cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change limits and namespaces of the board (operator)",
+		Long: "Names: " + settingNames() + ". 0 is the default.\n" +
+			"without=files,phases leaves out what a board need not have: " + jsonform.EverySurface() + "; without= brings all back.\n" +
+			"keep_done, keep_done_ms, keep_results and max_attempts belong to leased namespaces: keep_done=1000 changes all of\n" +
+			"them, 'claims/*:keep_done=1000' one. With keep_done or keep_done_ms, older done items go with their results.\n" +
+			"--schema replaces namespaces and limits as a whole.",
+		Examples: [2]string{`raftboard board settings -b apollo`, `raftboard board settings -b apollo max_value_bytes=131072`},
+		Args:     cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			if schema != "" && len(args) > 0 {
+				return exitcode.Usagef("leave out one of them", "--schema and NAME=VALUE exclude each other")
+			}
+			answer, err := a.remote.Describe(ctx)
+			if err != nil {
+				return err
+			}
+			settings := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
+			if schema == "" && len(args) == 0 {
+				return a.console.Out.Print(render.View{Object: render.From(jsonform.Settings(settings, nil)), Text: settingsText(settings)})
+			}
+			if schema != "" {
+				if settings, err = a.readSchema(schema); err != nil {
+					return err
+				}
+			}
+			if err := ChangeSettings(settings, args); err != nil {
+				return err
+			}
+			return a.admin(ctx, "changed the settings of board "+a.g.Board, func(c *client.Client) (*boardpb.Result, error) {
+				return c.SetBoard(ctx, a.g.Board, settings, answer.GetHead().GetSettingsVersion())
+			})
+		}})
+	c.Flags().StringVar(&schema, "schema", "", "file (JSON or YAML) with namespaces and limits; - is standard input")
+	return c
+}
+
+func (a *app) boardCompactCommand() *cobra.Command {
+	var before uint64
+	var yes cli.ConfirmFlags
+	c := cli.Leaf(cli.Verb{Use: "compact", Short: "Give up history and events before a rev (operator)",
+		Examples: [2]string{`raftboard board compact -b apollo --before 18000 --yes`,
+			`raftboard board compact --before 500 --dry-run`},
+		Args: cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if before == 0 {
+				return exitcode.Usagef("--before REV", "compact needs --before REV")
+			}
+			what := fmt.Sprintf("give up history and events of board %s before rev %d", a.g.Board, before)
+			if ok, err := a.console.Confirm(yes, what); !ok {
+				return err
+			}
+			return a.admin(ctx, fmt.Sprintf("compacted board %s before rev %d", a.g.Board, before),
+				func(c *client.Client) (*boardpb.Result, error) {
+					return c.CompactBoard(ctx, a.g.Board, before)
+				})
+		}})
+	c.Flags().Uint64Var(&before, "before", 0, "the oldest rev to keep")
+	yes.Declare(c.Flags())
+	return c
+}
+
+func (a *app) boardDeleteCommand() *cobra.Command {
+	var yes cli.ConfirmFlags
+	c := cli.Leaf(cli.Verb{Use: "delete NAME", Short: "Delete a board with all it holds (operator)",
+		Examples: [2]string{`raftboard board delete apollo`, `raftboard board delete apollo --yes`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if ok, err := a.console.Confirm(yes, "delete board "+args[0]+" with all it holds"); !ok {
+				return err
+			}
+			return a.admin(ctx, "deleted board "+args[0], func(c *client.Client) (*boardpb.Result, error) {
+				return c.DeleteBoard(ctx, args[0])
+			})
+		}})
+	yes.Declare(c.Flags())
+	c.ValidArgsFunction = a.completer.Boards
+	return c
+}

@@ -1,0 +1,161 @@
+package boards
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
+	"raftboard/node"
+)
+
+func (a *app) snapshotCommand() *cobra.Command {
+	return cli.Noun("snapshot", "Copies of the whole state", a.snapshotSaveCommand(), a.snapshotInspectCommand(), a.snapshotRestoreCommand())
+}
+
+func (a *app) snapshotSaveCommand() *cobra.Command {
+	var node string
+	c := cli.Leaf(cli.Verb{Use: "save FILE", Short: "Write a consistent, checked copy of the whole state to a file",
+		Long: "The file appears only when it is whole and its checksum is right. An existing file is not replaced.\n" +
+			"FILE - is standard output. A pipe cannot take back a broken copy, so check the exit code (set -o pipefail).",
+		Examples: [2]string{`raftboard snapshot save board-$(date +%F).snap`, `raftboard snapshot save copy.snap --node node-3`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			a.console.ClaimStdout(args[0])
+			if userfile.IsStdout(args[0]) && a.console.StdoutTerminal {
+				return exitcode.Usagef("raftboard snapshot save board.snap", "a snapshot is binary, and standard output is a terminal")
+			}
+			if node != "" {
+				if err := a.pinNode(ctx, node); err != nil {
+					return err
+				}
+			}
+			return a.saveSnapshot(ctx, args[0])
+		}})
+	c.Flags().StringVar(&node, "node", "", "from this node, by name or id (any follower will do)")
+	return c
+}
+
+// pinNode makes the address of one node the only endpoint.
+func (a *app) pinNode(ctx context.Context, node string) error {
+	answer, err := a.remote.AskStatus(ctx, false)
+	if err != nil {
+		return err
+	}
+	for _, n := range answer.GetNodes() {
+		if n.GetName() == node || n.GetId() == node {
+			a.remote.Close()
+			a.g.Endpoints = []string{n.GetGrpcAddr()}
+			return nil
+		}
+	}
+	return &exitcode.Error{Status: exitcode.NotFound, Msg: "no node is called " + node, Hint: "raftboard node list"}
+}
+
+// saveSnapshot writes a snapshot to a new file, checked before it counts.
+func (a *app) saveSnapshot(ctx context.Context, path string) error {
+	c, err := a.remote.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	var index, term uint64
+	var header *boardpb.SnapshotHeader
+	err = a.console.Save(path, "; raftboard snapshot inspect "+nextstep.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
+		index, term, err = c.Snapshot(ctx, w)
+		return cli.Refused(err)
+	}, Check: func(r io.Reader) (err error) {
+		if header, err = fsm.VerifySnapshot(r); err != nil {
+			return fmt.Errorf("the copy is damaged: %w", err)
+		}
+		return nil
+	}})
+	if err != nil {
+		return err
+	}
+	o := render.Obj("file", path, "index", index, "term", term, "format", header.GetFormat(), "digest",
+		fmt.Sprintf("%x", header.GetDigest()))
+	return a.console.PrintSaved(path, o, fmt.Sprintf("saved %s  index %d  term %d  digest %x", path, index, term, header.GetDigest()))
+}
+
+// boardTally counts what a snapshot holds of one board.
+type boardTally struct {
+	rev                            uint64
+	entries, leases, loops, events uint64
+}
+
+func (a *app) snapshotInspectCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "inspect FILE", Short: "Check a snapshot file and say what it holds, without a server",
+		Examples: [2]string{`raftboard snapshot inspect board.snap`, `raftboard snapshot inspect board.snap -o json`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(_ context.Context, args []string) error {
+			f, err := a.console.In.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer func() { _ = f.Close() }()
+			var order []string
+			tallies := map[string]*boardTally{}
+			header, err := fsm.ReadSnapshot(node.BehindSeal(bufio.NewReader(f)), func(r *boardpb.SnapshotRecord) error {
+				t := tallies[r.GetBoard()]
+				if t == nil {
+					t = &boardTally{}
+					tallies[r.GetBoard()], order = t, append(order, r.GetBoard())
+				}
+				t.count(r)
+				return nil
+			})
+			if err != nil {
+				return noSnapshot(args[0], err)
+			}
+			return a.printSnapshot(args[0], header, order, tallies)
+		}})
+}
+
+func noSnapshot(path string, err error) error {
+	return &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s is no whole snapshot: %v", userfile.Label(path), err),
+		Hint: "raftboard snapshot save FILE makes a new one; the file of one board is for raftboard board import"}
+}
+
+func (t *boardTally) count(r *boardpb.SnapshotRecord) {
+	switch rec := r.GetRecord().(type) {
+	case *boardpb.SnapshotRecord_Head:
+		t.rev = rec.Head.GetRev()
+	case *boardpb.SnapshotRecord_Entry:
+		t.entries++
+	case *boardpb.SnapshotRecord_Lease:
+		t.leases++
+	case *boardpb.SnapshotRecord_Loop:
+		t.loops++
+	case *boardpb.SnapshotRecord_Event:
+		t.events++
+	}
+}
+
+func (a *app) printSnapshot(path string, h *boardpb.SnapshotHeader, order []string, tallies map[string]*boardTally) error {
+	table := &render.Table{Columns: render.Cols("BOARD", "REV", "VERSIONS", "LEASES", "LOOPS", "EVENTS"),
+		Title: fmt.Sprintf("SNAPSHOT %s   format %d   index %d   term %d   digest %x   checksum ok", path, h.GetFormat(),
+			h.GetApplied(),
+			h.GetTerm(), h.GetDigest())}
+	boards := []render.Object{}
+	for _, name := range order {
+		if name == "" {
+			continue // records of the cluster
+		}
+		t := tallies[name]
+		table.Row(name, cli.Num(t.rev), cli.Num(t.entries), cli.Num(t.leases), cli.Num(t.loops), cli.Num(t.events))
+		boards = append(boards, render.Obj("board", name, "rev", t.rev, "versions", t.entries, "leases", t.leases,
+			"loops", t.loops, "events", t.events))
+	}
+	o := render.Obj("file", path, "format", h.GetFormat(), "index", h.GetApplied(), "term", h.GetTerm(),
+		"digest", fmt.Sprintf("%x", h.GetDigest()), "boards", boards)
+	return a.console.Out.Print(render.View{Object: o, Names: []string{path}, Table: table})
+}

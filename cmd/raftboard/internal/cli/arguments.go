@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/internal/userfile"
+)
+
+// Getenv drops the white space around a value, which secret stores and Windows .env files leave behind.
+func Getenv(variable string) string { return strings.TrimSpace(os.Getenv(variable)) }
+
+// checkArguments refuses an argument, flag or variable that is not UTF-8 before the command does anything.
+// File names and the command lines of children stay on this machine, so they may hold any bytes.
+func checkArguments(cmd *cobra.Command, args []string) (err error) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Changed || mayNameFile(f.Name) {
+			return
+		}
+		what := "--" + f.Name
+		if variable := VariableOf(f); Getenv(variable) == f.Value.String() {
+			what = variable
+		}
+		err = cmp.Or(err, userfile.CheckText(what, f.Value.String()))
+	})
+	placeholders := strings.Fields(cmd.Use)[1:]
+	if strings.Contains(cmd.Use, "CMD") {
+		args = args[:max(cmd.ArgsLenAtDash(), 0)]
+	}
+	for i, arg := range args {
+		placeholder := ""
+		if len(placeholders) > 0 {
+			placeholder = strings.Trim(placeholders[min(i, len(placeholders)-1)], "[]…")
+		}
+		isValue := strings.Contains(placeholder, "@FILE") // whoever reads it checks it
+		if !isValue && !strings.HasPrefix(placeholder, "FILE") && !strings.HasPrefix(arg, "@") {
+			err = cmp.Or(err, userfile.CheckText(fmt.Sprintf("argument %d (%s)", i+1, placeholder), arg))
+		}
+	}
+	return err
+}
+
+// mayNameFile tells whether a flag takes a local path in some command. Where the same name takes text, as
+// in watch --to, the client refuses it.
+func mayNameFile(flag string) bool {
+	return slices.Contains([]string{"acks", "ca", "cacert", "cert", "dir", "exec", "file", "from", "hooks", "import", "key", "out",
+		"result", "schema", "to"}, flag[strings.LastIndexByte(flag, '-')+1:]) && flag != "results-key"
+}
+
+func First(args []string) string {
+	if len(args) == 0 {
+		return ""
+	}
+	return args[0]
+}
+
+// AsPattern reads a trailing slash as everything below.
+func AsPattern(arg string) string {
+	if strings.HasSuffix(arg, "/") {
+		return arg + "**"
+	}
+	return arg
+}
+
+func AsPatterns(args []string) (patterns []string) {
+	for _, arg := range args {
+		patterns = append(patterns, AsPattern(arg))
+	}
+	return patterns
+}

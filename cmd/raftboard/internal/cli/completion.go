@@ -1,0 +1,133 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// completionTime bounds the look at the live board while somebody types; failure is silent.
+const completionTime = 300 * time.Millisecond
+
+// MaxCompletions bounds what a shell is given.
+const MaxCompletions = 200
+
+// Completer gives the shell its candidates from the live board.
+type Completer struct{ Remote *Remote }
+
+// complete asks the board for candidates. It gives none rather than an error or a pause.
+func (comp Completer) complete(cmd *cobra.Command, ask func(context.Context) ([]string, error)) ([]string,
+	cobra.ShellCompDirective) {
+	if err := readCommandEnv(cmd); err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	comp.Remote.g.Quiet, comp.Remote.g.Timeout = true, completionTime
+	ctx, cancel := context.WithTimeout(context.Background(), completionTime)
+	defer cancel()
+	out, err := ask(ctx)
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return out, cobra.ShellCompDirectiveNoFileComp
+}
+
+// Keys offers keys that begin with what was typed.
+func (comp Completer) Keys(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 && cmd.Name() != "get" && cmd.Name() != "watch" {
+		return nil, cobra.ShellCompDirectiveDefault // values may be files
+	}
+	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
+		b, err := comp.Remote.Board(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return keysStartingWith(typed, func(pattern, after string) (keys []string, next string, err error) {
+			answer, _, err := b.List(ctx, pattern, MaxCompletions, after, comp.Remote.Reading())
+			for _, item := range answer.GetItems() {
+				keys = append(keys, item.GetKey())
+			}
+			return keys, answer.GetNext(), err
+		}), nil
+	})
+}
+
+// keysStartingWith collects candidates page by page, and says so if it leaves some out.
+func keysStartingWith(typed string, page func(pattern, after string) (keys []string, next string, err error)) []string {
+	var out []string
+	partial := false
+	for _, pattern := range []string{typed + "*", typed + "*/**"} {
+		after := ""
+		for start := len(out); len(out)-start < MaxCompletions; {
+			keys, next, err := page(pattern, after)
+			if err != nil {
+				break // the pattern meets no namespace, or the time is up
+			}
+			if out, after = append(out, keys...), next; after == "" {
+				break
+			}
+		}
+		partial = partial || after != ""
+	}
+	if !partial {
+		return out
+	}
+	// A shell inserts the prefix that all candidates share, which the keys left out may not have.
+	// The typed text as a candidate prevents that, but shells ignore an empty one.
+	if typed != "" {
+		out = append(out, typed)
+	} else if !slices.ContainsFunc(out, func(key string) bool { return !strings.HasPrefix(key, out[0][:1]) }) {
+		out = nil
+	}
+	return cobra.AppendActiveHelp(out, "more keys match; type more of the key")
+}
+
+// Claims offers keys of held leases.
+func (comp Completer) Claims(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
+		b, err := comp.Remote.Board(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return comp.ClaimsStartingWith(ctx, b, typed), nil
+	})
+}
+
+func (comp Completer) ClaimsStartingWith(ctx context.Context, b *client.Board, typed string) []string {
+	states := []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_FREE}
+	return keysStartingWith(typed, func(pattern, after string) (keys []string, next string, err error) {
+		answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, States: states, Limit: MaxCompletions, After: after}, comp.Remote.Reading())
+		for _, row := range answer.GetLeases() {
+			keys = append(keys, row.GetLease().GetKey())
+		}
+		return keys, answer.GetNext(), err
+	})
+}
+
+// Boards offers the boards of the cluster.
+func (comp Completer) Boards(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
+		c, err := comp.Remote.Connect(ctx)
+		if err != nil {
+			return nil, err
+		}
+		answer, err := c.Boards(ctx)
+		var out []string
+		for _, b := range answer.GetBoards() {
+			out = append(out, b.GetName())
+		}
+		return out, err
+	})
+}

@@ -1,0 +1,233 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Remote calls the cluster with the endpoints, name, board and loop of the global flags.
+type Remote struct {
+	Conn *client.Client // nil until the first call connects
+
+	g       *Globals
+	console *Console
+	version string
+}
+
+// NewRemote does not connect. The nodes will see version in the client's name.
+func NewRemote(g *Globals, console *Console, version string) *Remote {
+	return &Remote{g: g, console: console, version: version}
+}
+
+// connectWithin bounds the search for a node that accepts a connection.
+const connectWithin = 3 * time.Second
+
+// noLeader is how long a command waits for somebody to lead: longer than an election, and an answer
+// of the kind "nobody leads" is out within five seconds.
+const noLeader = 4 * time.Second
+
+// Connect finds out who calls and whether any node can be reached at all: a command that can go
+// nowhere says so at once, with the cause for each address, instead of trying until its timeout.
+func (rem *Remote) Connect(ctx context.Context) (*client.Client, error) {
+	if rem.Conn != nil {
+		return rem.Conn, nil
+	}
+	cfg, err := rem.ClientConfig()
+	if err != nil {
+		return nil, err
+	}
+	if err := reach(ctx, rem.g.Endpoints); err != nil {
+		return nil, err
+	}
+	c, err := client.Dial(cfg)
+	if err != nil {
+		return nil, err
+	}
+	rem.Conn = c
+	return rem.Conn, nil
+}
+
+// ClientConfig makes the client's configuration from the global flags, without asking a node.
+func (rem *Remote) ClientConfig() (client.Config, error) {
+	name, err := rem.g.WhoAmI()
+	if err != nil && rem.g.Token == "" && rem.g.TokenFile == "" {
+		return client.Config{}, err
+	}
+	cfg := client.DefaultConfig()
+	cfg.Endpoints, cfg.As, cfg.User, cfg.Timeout = rem.g.Endpoints, rem.g.As, name, rem.g.Timeout
+	cfg.Token, cfg.TokenFile = rem.g.Token, rem.g.TokenFile
+	cfg.NoLeader = min(noLeader, cfg.Timeout)
+	if cfg.TLS, err = rem.g.Secure(); err != nil {
+		return client.Config{}, err
+	}
+	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
+		return client.Config{}, exitcode.Usagef("--cacert ca.crt", "a token is sent over TLS alone, and --cacert does not say whom to believe")
+	}
+	if err := rem.g.checkToken(); err != nil {
+		return client.Config{}, err
+	}
+	if err := cfg.Validate(); err != nil {
+		return client.Config{}, exitcode.Usagef("--endpoints 127.0.0.1:8970", "%v", err)
+	}
+	cfg.Name = "raftboard-cli/" + rem.version
+	if rem.g.Verbose {
+		cfg.OnState = func(s client.State) {
+			if s.Err != nil {
+				rem.console.Warn("%s %s: %v", s.Kind, s.Endpoint, s.Err)
+				return
+			}
+			rem.console.Warn("%s to %s", s.Kind, s.Endpoint)
+		}
+	}
+	if rem.g.Loop != "" {
+		cfg.OnEnded = rem.console.warnEnded
+	}
+	return cfg, nil
+}
+
+// Me is who the nodes take this command for.
+func (rem *Remote) Me(ctx context.Context) (string, error) {
+	if rem.g.As != "" {
+		return rem.g.AsName(), nil
+	}
+	you, err := rem.Conn.Cluster().WhoAmI(ctx)
+	return you.GetPrincipal(), Refused(err)
+}
+
+// reach tries every endpoint at once and is content with one.
+func reach(ctx context.Context, endpoints []string) error {
+	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	defer cancel()
+	causes := make([]error, len(endpoints))
+	var tries sync.WaitGroup
+	for i, addr := range endpoints {
+		tries.Go(func() {
+			c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+			if err == nil {
+				_ = c.Close()
+				cancel() // one is enough
+			}
+			causes[i] = err
+		})
+	}
+	tries.Wait()
+	var list []string
+	for i, err := range causes {
+		if err == nil {
+			return nil
+		}
+		list = append(list, endpoints[i]+": "+cause(err))
+	}
+	hint := "start one with raftboard dev, or name one with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
+	if len(endpoints) > 1 {
+		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
+	}
+	return &exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}
+}
+
+// cause shortens what the network said to what differs.
+func cause(err error) string {
+	var op *net.OpError
+	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &op) && op.Timeout() {
+		return fmt.Sprintf("no answer within %v", connectWithin)
+	}
+	if errors.As(err, &op) {
+		err = op.Err
+	}
+	return strings.TrimPrefix(err.Error(), "connect: ")
+}
+
+// Close ends the connection, if there is one.
+func (rem *Remote) Close() {
+	if rem.Conn != nil {
+		_ = rem.Conn.Close()
+		rem.Conn = nil
+	}
+}
+
+// Board is the board of -b.
+func (rem *Remote) Board(ctx context.Context) (*client.Board, error) {
+	c, err := rem.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if rem.g.incarnation != "" {
+		return c.BoardOf(rem.g.Board, rem.g.incarnation), nil
+	}
+	return c.Board(rem.g.Board), nil
+}
+
+// OnBoard connects before it runs a command. A command that checks its input first asks for the board itself.
+func (rem *Remote) OnBoard(run func(context.Context, *client.Board, []string) error) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error {
+		b, err := rem.Board(ctx)
+		if err != nil {
+			return err
+		}
+		return run(ctx, b, args)
+	}
+}
+
+// Apply sends one command under an idempotency key, in the loop of --loop if there is one. A
+// refusal and every outcome but ok come back as an error that carries the Result.
+func (rem *Remote) Apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
+	b, err := rem.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	send := b.Do
+	if rem.g.Loop != "" {
+		send = b.AttachLoop(rem.g.Loop).Do
+	}
+	return Settled(send(ctx, cmd))
+}
+
+// Reading gives the options of a read.
+func (rem *Remote) Reading() client.ReadOptions {
+	mode, _ := rem.g.readMode() // checked by Prepare
+	opts := client.ReadOptions{Consistency: mode, AtLeast: rem.g.atLeast, Execution: rem.g.Execution}
+	// An ending is told once, so a quiet read leaves it to a command that shows it.
+	if rem.g.Loop != "" && rem.Conn != nil && !rem.g.Quiet {
+		opts.Loop = rem.Conn.Board(rem.g.Board).AttachLoop(rem.g.Loop)
+	}
+	return opts
+}
+
+// ReadingAt is a read of what was there right after a rev; 0 is now.
+func (rem *Remote) ReadingAt(rev uint64) client.ReadOptions {
+	opts := rem.Reading()
+	opts.AtRev = rev
+	return opts
+}
+
+// Cluster is the operators' face.
+func (rem *Remote) Cluster(ctx context.Context) (*client.Cluster, error) {
+	c, err := rem.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.Cluster(), nil
+}
+
+// Describe reads the head of the board of -b.
+func (rem *Remote) Describe(ctx context.Context) (*wirepb.DescribeAnswer, error) {
+	b, err := rem.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	answer, _, err := b.Describe(ctx, rem.Reading())
+	return answer, Refused(err)
+}
+
+// ListPage is the most keys that a node lists in one answer.
+const ListPage = 1000

@@ -1,0 +1,156 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+)
+
+// Console is a command's input and output: answers go to Out, and warnings and hints to Stderr.
+type Console struct {
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+
+	StdinTerminal, StdoutTerminal, StderrTerminal bool
+
+	Out     *render.Printer
+	In      *userfile.Reader // nil until Prepare has accepted the command line
+	Command *cobra.Command   // the one that runs; nil until then too
+
+	g             *Globals
+	progressShown bool
+}
+
+// NewConsole returns a console on the standard streams.
+func NewConsole(g *Globals) *Console {
+	terminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+	return &Console{g: g, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Out: &render.Printer{Out: os.Stdout, Form: render.FormTable},
+		StdinTerminal: terminal(os.Stdin), StdoutTerminal: terminal(os.Stdout), StderrTerminal: terminal(os.Stderr)}
+}
+
+// Prepare runs before every command: variables, checks of the global flags, the printer.
+func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
+	if err := readCommandEnv(cmd); err != nil {
+		return err
+	}
+	g := con.g
+	form, text, err := render.ParseForm(g.output)
+	if g.output == string(render.FormCSV) && cmd.Name() == "results" {
+		form, err = render.FormCSV, nil
+	}
+	if err != nil {
+		return exitcode.Usagef("-o json", "%v", err)
+	}
+	if g.Timeout <= 0 {
+		return exitcode.Usagef("--timeout 10s", "--timeout %v must be above zero", g.Timeout)
+	}
+	if !slices.Contains([]string{"auto", "always", "never"}, g.color) {
+		return exitcode.Usagef("--color auto", "--color %q is none of auto, always, never", g.color)
+	}
+	if _, err := g.readMode(); err != nil {
+		return err
+	}
+	auto := con.StdoutTerminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	con.Out = &render.Printer{Out: con.Stdout, Form: form, Template: text, Terminal: con.StdoutTerminal, NoHeaders: g.noHeaders,
+		Color: g.color == "always" || g.color == "auto" && auto}
+	con.In, con.Command = userfile.NewReader(cmd.Context(), con.Stdin), cmd
+	return cmp.Or(checkArguments(cmd, args), roundUpDurations(cmd.Flags()))
+}
+
+// Warn says something on stderr that is no error.
+func (con *Console) Warn(format string, args ...any) {
+	if !con.g.Quiet {
+		_, _ = fmt.Fprintln(con.SafeErr(), fmt.Sprintf(format, args...))
+	}
+}
+
+// warnEnded reports a lease of --loop that ended, whichever answer brought the news.
+func (con *Console) warnEnded(e client.Ended) {
+	con.Warn("warning: your lease of %s (generation %d) ended: %s", e.Key, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
+}
+
+// PrintResult writes the answer to a write that was accepted.
+func (con *Console) PrintResult(r *boardpb.Result, text string) error {
+	name := cmp.Or(r.GetKey(), r.GetLoop())
+	if con.g.Loop == "" { // under a loop the connection has warned already
+		for _, e := range r.GetEnded() {
+			con.warnEnded(client.Ended{Key: e.GetKey(), Generation: e.GetGeneration(), Cause: e.GetCause()})
+		}
+	}
+	return con.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{name}, Text: text})
+}
+
+// SafeErr is stderr, escaped on a terminal.
+func (con *Console) SafeErr() io.Writer { return render.Document(con.Stderr, con.StderrTerminal) }
+
+// PrintWrite prints the answer to a change of one key.
+func (con *Console) PrintWrite(did string, cmd *boardpb.Command, r *boardpb.Result) error {
+	text := fmt.Sprintf("%s %s  version %d  rev %d", did, r.GetKey(), r.GetVersion(), r.GetRev())
+	if claim := forClaimOf(cmd); claim != nil && r.GetDuplicateOf() == "" {
+		text += "  partial work on " + claim.Key
+	}
+	if r.GetLate() {
+		text += "  late: its lease had ended"
+	}
+	return con.PrintResult(r, text)
+}
+
+// Raw writes a value as it is; a terminal gets it escaped and with a line break, a stream one a line.
+func (con *Console) Raw(value []byte, stream bool) error {
+	if con.StdoutTerminal || stream {
+		value = append(value[:len(value):len(value)], '\n')
+	}
+	_, err := render.Document(con.Stdout, con.StdoutTerminal).Write(value)
+	return err
+}
+
+// SayRev tells a reader the rev from which a wait misses nothing. Only a loop can wait, and the
+// commands that run and work start would fill their logs with it.
+func (con *Console) SayRev(rev uint64) {
+	if rev > 0 && con.g.Loop != "" && !con.Out.Machine() && os.Getenv("RAFTBOARD_KEY") == "" {
+		con.Warn("read at rev %d; give it to wait with --after %[1]d", rev)
+	}
+}
+
+// ClaimStdout moves the command's answer, a refusal included, to stderr if the data goes to stdout.
+func (con *Console) ClaimStdout(path string) {
+	if userfile.IsStdout(path) {
+		con.Out.Out, con.Out.Terminal = con.Stderr, con.StderrTerminal
+	}
+}
+
+// Save writes a new file, or standard output. The text ifTaken ends the hint for a name that exists.
+func (con *Console) Save(path, ifTaken string, content userfile.Content) error {
+	if userfile.IsStdout(path) {
+		return userfile.Stream(render.Document(con.Stdout, con.StdoutTerminal), content)
+	}
+	return userfile.Create(path, ifTaken, content)
+}
+
+// PrintSaved reports what Save wrote. Beside data on stdout, --quiet silences it.
+func (con *Console) PrintSaved(path string, o render.Object, text string) error {
+	if userfile.IsStdout(path) && con.g.Quiet {
+		return nil
+	}
+	return con.Out.Print(render.View{Object: o, Names: []string{path}, Text: text})
+}
+
+// ShowProgress rewrites the last line of a terminal. An empty text erases it.
+func (con *Console) ShowProgress(text string) {
+	if con.StderrTerminal && !con.g.Quiet && (text != "" || con.progressShown) {
+		_, _ = fmt.Fprint(con.Stderr, "\r\x1b[K"+text) // a broken stderr must not stop the command
+		con.progressShown = text != ""
+	}
+}

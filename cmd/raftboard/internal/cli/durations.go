@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+)
+
+// roundUpDurations turns a duration flag below one millisecond into one millisecond, keeping its sign.
+// The protocol counts milliseconds, and it would read 0 as "not given": a default, or no limit at all.
+func roundUpDurations(flags *pflag.FlagSet) (err error) {
+	flags.Visit(func(f *pflag.Flag) {
+		if f.Value.Type() != "duration" {
+			return
+		}
+		if d, _ := flags.GetDuration(f.Name); d != 0 && d.Abs() < time.Millisecond {
+			err = errors.Join(err, f.Value.Set((d / d.Abs() * time.Millisecond).String()))
+		}
+	})
+	return err
+}
+
+// GivenMs is a duration flag in milliseconds, or nil if it was not given. The board judges a given 0.
+func GivenMs(flags *pflag.FlagSet, name string) *int64 {
+	d, err := flags.GetDuration(name)
+	if err != nil || !flags.Changed(name) {
+		return nil
+	}
+	return new(d.Milliseconds())
+}
+
+// SameSignal is how long a signal that comes again is the same one: timeout sends it to the process and
+// to its group.
+const SameSignal = 200 * time.Millisecond
+
+// Pause waits, unless ctx ends first.
+func Pause(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+const Day = 24 * time.Hour
+
+// LongDuration is a flag for a duration that is not negative and may start with days, as in 1d12h.
+type LongDuration time.Duration
+
+func (d *LongDuration) Type() string { return "duration" }
+
+func (d *LongDuration) String() string {
+	if *d == 0 {
+		return ""
+	}
+	return time.Duration(*d).String()
+}
+
+func (d *LongDuration) Set(text string) error {
+	if before, rest, found := strings.Cut(text, "d"); found {
+		if days, err := strconv.ParseFloat(before, 64); err == nil {
+			text = strconv.FormatFloat(24*days, 'f', -1, 64) + "h" + rest
+		}
+	}
+	parsed, err := time.ParseDuration(text)
+	if err != nil || parsed < 0 {
+		return errors.New("write a duration such as 90s, 15m, 12h or 7d")
+	}
+	*d = LongDuration(parsed)
+	return nil
+}

@@ -1,0 +1,209 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/user"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/state"
+	"raftboard/transport/certs"
+	wirepb "raftboard/transport/pb"
+)
+
+// Globals are the flags every command has.
+type Globals struct {
+	Endpoints   []string
+	Board       string
+	Loop        string
+	As          string
+	output      string
+	noHeaders   bool
+	Quiet       bool
+	Verbose     bool
+	Timeout     time.Duration
+	color       string
+	consistency string
+	atLeast     uint64
+	incarnation string
+	TLS         certs.Paths
+	serverName  string
+	Token       string
+	TokenFile   string
+	Execution   string // only the reading commands have this flag
+}
+
+// envNote marks a flag that a variable can set; the value is the variable's name.
+const envNote = "raftboard-env"
+
+// FromEnv lets RAFTBOARD_<NAME> set these flags.
+func FromEnv(fs *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		setBy(fs, name, "RAFTBOARD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")))
+	}
+}
+
+// setBy lets a variable set a flag.
+func setBy(fs *pflag.FlagSet, name, variable string) {
+	if err := fs.SetAnnotation(name, envNote, []string{variable}); err != nil {
+		panic(err) // a name that is no flag: a mistake of this program
+	}
+}
+
+// foldNote marks a flag that has no line of its own on a screen of help: the text of another flag
+// names it. REFERENCE.md lists them all.
+const foldNote = "raftboard-folded"
+
+func Fold(fs *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		if err := fs.SetAnnotation(name, foldNote, []string{"true"}); err != nil {
+			panic(err) // as above
+		}
+	}
+}
+
+// Usages are the flags as a screen of help shows them.
+func Usages(fs *pflag.FlagSet) string {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	fs.VisitAll(func(f *pflag.Flag) {
+		if f.Annotations[foldNote] == nil {
+			shown.AddFlag(f)
+		}
+	})
+	return shown.FlagUsages()
+}
+
+// VariableOf names the variable that sets a flag, or "".
+func VariableOf(f *pflag.Flag) string {
+	if note := f.Annotations[envNote]; len(note) == 1 {
+		return note[0]
+	}
+	return ""
+}
+
+// Declare adds the flags every command has.
+func (g *Globals) Declare(fs *pflag.FlagSet) {
+	fs.StringSliceVar(&g.Endpoints, "endpoints", []string{"127.0.0.1:8970"},
+		"gRPC addresses of nodes; one is enough, several survive its loss")
+	fs.StringVarP(&g.Board, "board", "b", "default", "the board to work on")
+	fs.StringVar(&g.Loop, "loop", "", "the loop that holds the lease, as claim or run gave it")
+	fs.StringVar(&g.As, "as", "", "your name, or NAME:ROLE to have only that role (default: the name of the system's user)")
+	fs.StringVarP(&g.output, "output", "o", "table", strings.Join(render.Forms(), ", "))
+	fs.BoolVar(&g.noHeaders, "no-headers", false, "no line of column names")
+	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "no hints, warnings and progress on stderr")
+	fs.BoolVarP(&g.Verbose, "verbose", "v", false, "say on stderr which node is used")
+	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "longest time for one call")
+	fs.StringVar(&g.color, "color", "auto", "auto, always, never")
+	fs.StringVar(&g.consistency, "consistency", "linearizable", "of reads: linearizable, at-least (a rev: --at-least), stale")
+	fs.Uint64Var(&g.atLeast, "at-least", 0, "read any node that has reached this rev")
+	fs.StringVar(&g.incarnation, "incarnation", "", "refuse if the board is another one than this, as after a restore (board describe shows it)")
+	fs.StringVar(&g.TLS.CA, "cacert", "", "TLS, with nodes of the authorities in this file; more: --cert --key --server-name")
+	fs.StringVar(&g.TLS.Cert, "cert", "", "your certificate, if nodes are to see one")
+	fs.StringVar(&g.TLS.Key, "key", "", "the key of --cert")
+	fs.StringVar(&g.serverName, "server-name", "", "the name in the nodes' certificates, where it is not the one in --endpoints")
+	fs.StringVar(&g.Token, "token", "", "your token, over TLS: better RAFTBOARD_TOKEN, or a file that is read again: --token-file")
+	fs.StringVar(&g.TokenFile, "token-file", "", "a file with your token, which may be replaced while a command runs")
+	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "incarnation", "cacert", "cert", "server-name")
+	setBy(fs, "key", "RAFTBOARD_KEY_FILE") // RAFTBOARD_KEY is the key of an item
+	Fold(fs, "token-file", "cert", "key", "server-name", "at-least")
+}
+
+// readEnv gives flags that were not set the value of their variable: flag, then variable, then default.
+func readEnv(fs *pflag.FlagSet) error {
+	var err error
+	fs.VisitAll(func(f *pflag.Flag) {
+		variable := VariableOf(f)
+		value := Getenv(variable)
+		if err != nil || f.Changed || variable == "" || value == "" {
+			return
+		}
+		if e := fs.Set(f.Name, value); e != nil {
+			err = exitcode.Usagef("unset "+variable, "variable %s: %v", variable, e)
+		}
+	})
+	return err
+}
+
+// readCommandEnv also reads the variable of the global --key where the command's own --key hides it.
+func readCommandEnv(cmd *cobra.Command) error {
+	hidden := pflag.NewFlagSet("", pflag.ContinueOnError)
+	hidden.AddFlag(cmd.Root().PersistentFlags().Lookup("key"))
+	return cmp.Or(readEnv(cmd.Flags()), readEnv(hidden))
+}
+
+// readMode turns --consistency and --at-least into what a read carries.
+func (g *Globals) readMode() (wirepb.Consistency, error) {
+	switch {
+	case g.consistency == "at-least" && g.atLeast == 0:
+		return 0, exitcode.Usagef("--at-least REV", "--consistency at-least needs --at-least REV")
+	case g.consistency == "at-least", g.consistency == "linearizable" && g.atLeast > 0:
+		return wirepb.Consistency_CONSISTENCY_AT_LEAST, nil
+	case g.consistency == "linearizable":
+		return wirepb.Consistency_CONSISTENCY_LINEARIZABLE, nil
+	case g.consistency == "stale" && g.atLeast == 0:
+		return wirepb.Consistency_CONSISTENCY_STALE, nil
+	}
+	return 0, exitcode.Usagef("--consistency linearizable",
+		"--consistency %q is none of linearizable, at-least, stale (only at-least goes with --at-least)", g.consistency)
+}
+
+// AsName is --as without its roles.
+func (g *Globals) AsName() string {
+	name, _, _ := strings.Cut(g.As, ":")
+	return name
+}
+
+// WhoAmI is --as, or the system's user folded to the grammar of names.
+func (g *Globals) WhoAmI() (string, error) {
+	if g.As != "" {
+		if state.CheckName(g.AsName()) != "" {
+			return "", exitcode.Usagef("--as worker-1",
+				"--as %q is no name: a letter a-z, then a-z 0-9 _ -, at most 48; all, swarm, system, anonymous and operator are reserved", g.As)
+		}
+		if _, roles, found := strings.Cut(g.As, ":"); found && !regexp.MustCompile(`^[a-z]+(,[a-z]+)*$`).MatchString(roles) {
+			return "", exitcode.Usagef("--as scout:worker", "--as %q needs roles after the colon, separated by commas", g.As)
+		}
+		return g.AsName(), nil
+	}
+	if u, err := user.Current(); err == nil && state.CheckName(FoldName(u.Username)) == "" {
+		return FoldName(u.Username), nil
+	}
+	if uid := os.Getuid(); uid >= 0 { // containers often run as a bare number; Windows has none
+		return fmt.Sprintf("uid-%d", uid), nil
+	}
+	return "", exitcode.Usagef("--as NAME", "the system gives you no usable name")
+}
+
+// FoldName makes a system's user name fit: DOMAIN\Jane.Doe becomes jane-doe.
+func FoldName(s string) string {
+	if i := strings.LastIndexAny(s, `\/`); i >= 0 {
+		s = s[i+1:]
+	}
+	folded := strings.Map(func(r rune) rune {
+		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
+			return r
+		}
+		return '-'
+	}, strings.ToLower(s))
+	folded = strings.TrimLeft(folded, "-_0123456789")
+	return folded[:min(len(folded), 48)]
+}
+
+// ExecutionFlag is of the reads that can show one execution alone.
+func (g *Globals) ExecutionFlag(c *cobra.Command) {
+	c.Flags().StringVar(&g.Execution, "execution", "", "only what was written in this execution")
+}
+
+// AtRevFlag is of the reads that can look back, at a rev or at an execution.
+func (g *Globals) AtRevFlag(c *cobra.Command, rev *uint64) {
+	g.ExecutionFlag(c)
+	c.Flags().Uint64Var(rev, "at-rev", 0, "as it was right after this rev, as far as history is kept; 0 is now")
+}

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// FillGenerations gives a command the generations of --loop where its flags name none. The board still
+// checks them, so a lease that ends in between fences the command as usual.
+func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) error {
+	if rem.g.Loop == "" {
+		return nil
+	}
+	b, err := rem.Board(ctx)
+	if err != nil {
+		return err
+	}
+	// A write without a generation may post the item anew, so an ended lease must not be filled in there.
+	// Elsewhere it gets the answer that says how the lease ended.
+	const heldOnly, endedToo = false, true
+	fill := func(key string, generation *uint64, ended bool) {
+		if *generation != 0 || err != nil {
+			return
+		}
+		own, held, failed := b.AttachLoop(rem.g.Loop).Generation(ctx, key)
+		if held || ended {
+			*generation = own
+		}
+		// Other refusals, such as for a key without leases, are for the command itself to report.
+		if errors.Is(failed, client.ErrUnavailable) || errors.Is(failed, client.ErrReadTimeout) {
+			err = Refused(failed)
+		}
+	}
+	switch o := cmd.Op.(type) {
+	case *boardpb.Command_Heartbeat:
+		fill(o.Heartbeat.Key, &o.Heartbeat.Generation, endedToo)
+	case *boardpb.Command_Release:
+		fill(o.Release.Key, &o.Release.Generation, endedToo)
+	case *boardpb.Command_Complete:
+		fill(o.Complete.Key, &o.Complete.Generation, endedToo)
+	case *boardpb.Command_Fail:
+		fill(o.Fail.Key, &o.Fail.Generation, endedToo)
+	case *boardpb.Command_Set:
+		fill(o.Set.Key, &o.Set.Generation, heldOnly)
+	case *boardpb.Command_Append:
+		fill(o.Append.Key, &o.Append.Generation, heldOnly)
+	case *boardpb.Command_Delete:
+		fill(o.Delete.Key, &o.Delete.Generation, heldOnly)
+	case *boardpb.Command_PhaseRenew:
+		fill(state.PhaseKey(o.PhaseRenew.Phase), &o.PhaseRenew.Generation, heldOnly)
+	case *boardpb.Command_PhaseUnlock:
+		fill(state.PhaseKey(o.PhaseUnlock.Phase), &o.PhaseUnlock.Generation, heldOnly)
+	}
+	if claim := forClaimOf(cmd); claim != nil {
+		fill(claim.Key, &claim.Generation, endedToo)
+	} else if claim := unsetForClaim(cmd, Getenv("RAFTBOARD_KEY")); claim != nil {
+		// A child of run or work writes for its item, unless it has turned to another board or loop.
+		item := &boardpb.LeaseRef{Key: Getenv("RAFTBOARD_KEY")}
+		if fill(item.Key, &item.Generation, heldOnly); item.Generation != 0 {
+			*claim = item
+		}
+	}
+	return err
+}
+
+// unsetForClaim is the field that would make a write partial work on an item, or nil if it cannot be that.
+func unsetForClaim(cmd *boardpb.Command, item string) **boardpb.LeaseRef {
+	switch set, add := cmd.GetSet(), cmd.GetAppend(); {
+	case item == "":
+	case set != nil && set.Key != item:
+		return &set.ForClaim
+	case add != nil && add.Key != item:
+		return &add.ForClaim
+	}
+	return nil
+}
+
+// forClaimOf is the claim that a write is partial work on, or nil.
+func forClaimOf(cmd *boardpb.Command) *boardpb.LeaseRef {
+	if set := cmd.GetSet(); set != nil {
+		return set.ForClaim
+	}
+	return cmd.GetAppend().GetForClaim()
+}
+
+// LeaseFlags name the caller's lease of a key.
+type LeaseFlags struct {
+	generation uint64
+	claim      string
+	claimGen   uint64
+}
+
+func (l *LeaseFlags) Declare(fs *pflag.FlagSet) {
+	fs.Uint64Var(&l.generation, "gen", 0, "generation of your lease of KEY (default: that of run, if KEY is its key, or else that of --loop)")
+}
+
+// DeclareClaim adds the flags of partial work.
+func (l *LeaseFlags) DeclareClaim(fs *pflag.FlagSet) {
+	l.Declare(fs)
+	fs.StringVar(&l.claim, "for-claim", "", "this is partial work under your claim of that key")
+	fs.Uint64Var(&l.claimGen, "for-claim-gen", 0, "generation of that claim (default: as for --gen)")
+}
+
+// Of gives the generation for a key: --gen, or what run handed to its child.
+func (l *LeaseFlags) Of(key string) uint64 {
+	if l.generation != 0 || Getenv("RAFTBOARD_KEY") != key {
+		return l.generation
+	}
+	n, err := strconv.ParseUint(Getenv("RAFTBOARD_GENERATION"), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return n
+}
+
+func (l *LeaseFlags) ForClaim() *boardpb.LeaseRef {
+	if l.claim == "" {
+		return nil
+	}
+	claim := LeaseFlags{generation: l.claimGen}
+	return &boardpb.LeaseRef{Key: l.claim, Generation: claim.Of(l.claim)}
+}

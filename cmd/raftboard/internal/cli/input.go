@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+)
+
+// ValueFlags say where a value comes from when it is no argument.
+type ValueFlags struct {
+	File  string
+	Text  bool
+	Field string // of the request that takes the value
+}
+
+func (v *ValueFlags) Declare(fs *pflag.FlagSet) {
+	v.DeclareFile(fs)
+	v.Field = "value"
+	fs.BoolVar(&v.Text, "text", false, "the input is text: store it as one JSON string")
+	FromEnv(fs, "text")
+}
+
+const patchField = "patch"
+
+// DeclareFile is for phases, whose data is an object and never text.
+func (v *ValueFlags) DeclareFile(fs *pflag.FlagSet) {
+	v.Field = patchField
+	fs.StringVar(&v.File, "file", "", "read the value from this file, byte for byte (- is standard input)")
+}
+
+// source returns the input that holds the value: - or @FILE or --file. It is "" for a literal argument.
+func (v *ValueFlags) source(args []string) (string, error) {
+	switch {
+	case len(args) == 0 && v.File == "":
+		return "", exitcode.Usagef(`'"text"' or - or @FILE`, "a value is missing")
+	case len(args) == 0:
+		return v.File, nil
+	case v.File != "":
+		return "", exitcode.Usagef("leave out one of them", "both a value and --file were given")
+	case args[0] == "@":
+		return "", exitcode.Usagef("@FILE", "@ names no file")
+	case args[0] == userfile.Standard || strings.HasPrefix(args[0], "@"):
+		return strings.TrimPrefix(args[0], "@"), nil
+	}
+	return "", nil
+}
+
+// Load returns the value unchecked, and tells whether it was a literal argument.
+func (v *ValueFlags) Load(args []string, read func(name string) ([]byte, error)) (raw []byte, literal bool, err error) {
+	source, err := v.source(args)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case source == "":
+		return []byte(args[0]), true, nil
+	}
+	raw, err = read(source)
+	return raw, false, err
+}
+
+// Read gets the value of a write. Without --text its bytes stay as they are.
+func (v *ValueFlags) Read(in *userfile.Reader, args []string) ([]byte, error) {
+	raw, literal, err := v.Load(args, in.Bytes)
+	switch {
+	case err != nil:
+		return nil, err
+	case v.Text:
+		return render.AppendString(nil, string(raw)), userfile.CheckText("the text", string(raw))
+	case len(raw) == 0 && v.Field != "value": // the board decides whether it may be left out
+		return raw, nil
+	}
+	return raw, userfile.Value{Field: v.Field, Argument: literal, TextFlag: v.Field != patchField}.Check(raw)
+}
+
+// ReadText gets a text: the argument, or - for standard input, or --file. A leading @ names no file here.
+func ReadText(args []string, file string, read func(name string) ([]byte, error)) (string, error) {
+	switch {
+	case len(args) > 0 && file != "":
+		return "", exitcode.Usagef("leave out one of them", "both a text and a file were given")
+	case len(args) == 0 && file == "":
+		return "", exitcode.Usagef("TEXT or - or --file FILE", "a text is missing")
+	case len(args) > 0 && args[0] != userfile.Standard:
+		return args[0], nil
+	}
+	file = cmp.Or(file, userfile.Standard)
+	raw, err := read(file)
+	return string(raw), cmp.Or(err, userfile.CheckText(userfile.Label(file), string(raw)))
+}
+
+// CiteFlag is of the writes that store a record.
+func CiteFlag(fs *pflag.FlagSet, cites *[]string) {
+	fs.StringArrayVar(cites, "cite", nil, "what it rests on: a key, a version (facts/a@3), a grant (lease:claims/a#2), a message (msg:17); repeatable")
+}

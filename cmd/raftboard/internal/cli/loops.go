@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Bounds of the loop a one-shot command opens for itself.
+const (
+	ShortestLoop = 30 * time.Second
+	longestLoop  = state.MaxLoopTTLMs * time.Millisecond
+	CommonLease  = state.DefaultLeaseMs * time.Millisecond // of a namespace that names none
+)
+
+// LoopTTL outlives the lease it is opened for, so that a holder who is late hears "lease expired"
+// and not "no such loop".
+func LoopTTL(lease time.Duration) time.Duration {
+	return min(max(ShortestLoop, 2*lease), longestLoop)
+}
+
+// OpenLoop opens a loop that nobody renews but the verbs that name it.
+func (rem *Remote) OpenLoop(ctx context.Context, ttl time.Duration, label string) (string, error) {
+	b, err := rem.Board(ctx)
+	if err != nil {
+		return "", err
+	}
+	l, err := b.OpenLoop(ctx, client.LoopOptions{TTL: ttl, Label: label, Manual: true})
+	if err != nil {
+		return "", Refused(err)
+	}
+	return l.ID(), nil
+}
+
+// CloseLoop gives back a loop that turned out to hold nothing; if that fails it ends by its ttl.
+func (rem *Remote) CloseLoop(ctx context.Context, id string) {
+	if b, err := rem.Board(ctx); err == nil {
+		if err := b.AttachLoop(id).Close(ctx); err != nil {
+			rem.console.Warn("warning: loop %s was not closed: %v", id, err)
+		}
+	}
+}
+
+// ApplyInLoop is Apply for what needs a loop. Where none is named it opens one for this call, which
+// can hold nothing: the answer then says who does.
+func (rem *Remote) ApplyInLoop(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
+	if rem.g.Loop != "" {
+		return rem.Apply(ctx, cmd)
+	}
+	id, err := rem.OpenLoop(ctx, ShortestLoop, "")
+	if err != nil {
+		return nil, err
+	}
+	rem.g.Loop = id
+	r, err := rem.Apply(ctx, cmd)
+	rem.g.Loop = ""
+	rem.CloseLoop(ctx, id)
+	return r, err
+}
+
+// LastWords bounds the calls made after the child ended, also when we are interrupted.
+const LastWords = 5 * time.Second
+
+// WaitNoMore ends a claim that waits for somebody who was interrupted, and gives back what it came to.
+func (rem *Remote) WaitNoMore(ctx context.Context, l *client.Loop, key string, keys []string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LastWords)
+	defer cancel()
+	r, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}})
+	if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && r.GetGeneration()+uint64(len(r.GetResults())) > 0 {
+		granted := map[string]uint64{r.GetKey(): r.GetGeneration()}
+		if len(r.GetResults()) > 0 {
+			granted = map[string]uint64{}
+		}
+		for i, one := range r.GetResults() {
+			granted[keys[i]] = one.GetGeneration()
+		}
+		for key, generation := range granted {
+			op := &boardpb.Release{Key: key, Generation: generation}
+			_, failed := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
+			err = errors.Join(err, failed)
+		}
+	}
+	if err != nil {
+		rem.console.Warn("warning: the claim may still wait for its turn: %v", err)
+	}
+}

@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
+	wirepb "raftboard/transport/pb"
+)
+
+// Reporter explains why a command failed. It may ask the board to find the best hint.
+type Reporter struct {
+	Console *Console
+	Remote  *Remote
+}
+
+// Report says what went wrong: words on stderr, and for programs the refusal itself on stdout.
+func (rep Reporter) Report(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil && (exitcode.From(err) == exitcode.Unavailable || rep.Console.In.Interrupted()) { // nobody waited for the answer or the input
+		err = fmt.Errorf("interrupted: %w", context.Canceled)
+	}
+	step := rep.advise(ctx, err)
+	line, hint := exitcode.Explain(err)
+	hint = rep.Console.WithGlobalFlags(hint)
+	if line == "" {
+		return err
+	}
+	rep.printRefusal(err, step)
+	w := rep.Console.SafeErr()
+	_, _ = fmt.Fprintln(w, Plain(line))
+	if data := conflictData(err); data != "" {
+		_, _ = fmt.Fprintln(w, "it now holds: "+data)
+	}
+	if hint != "" && !rep.Console.g.Quiet {
+		_, _ = fmt.Fprintln(w, "hint: "+hint)
+	}
+	if e, is := errors.AsType[*exitcode.Refused](err); is && StatusLine(e.Result) != "" {
+		_, _ = fmt.Fprintln(w, StatusLine(e.Result))
+	}
+	return err
+}
+
+// advise gives a refusal its final hint, and returns the name of its next step.
+func (rep Reporter) advise(ctx context.Context, err error) string {
+	e, is := errors.AsType[*exitcode.Refused](err)
+	if !is {
+		return ""
+	}
+	e.Result = proto.CloneOf(e.Result)
+	step := nextstep.Of(rep.describeCall(ctx, e.Result), e.Result)
+	if _, is := errors.AsType[nodeRefusal](err); is {
+		e.Result.Hint = step.Shell()
+	}
+	return step.Name
+}
+
+// describeCall finds out whether the caller is in its own way, and then adds its loop to r. A read
+// that fails here only leaves the hint more general.
+func (rep Reporter) describeCall(ctx context.Context, r *boardpb.Result) nextstep.Call {
+	call := nextstep.Call{Verb: verbOf(rep.Console.Command)}
+	setTwice := call.Verb == "set" && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.YourVersion == 0
+	fenced := r.Holder != "" && (r.Code == boardpb.Code_CODE_NOT_HOLDER || r.Code == boardpb.Code_CODE_NO_LEASE)
+	if !setTwice && !fenced && r.Outcome != boardpb.Outcome_OUTCOME_HELD {
+		return call
+	}
+	defer rep.Remote.Close()
+	b, err := rep.Remote.Board(ctx)
+	if err != nil {
+		return call
+	}
+	call.Caller, _ = rep.Remote.Me(ctx)
+	switch {
+	case setTwice && r.Author == call.Caller:
+		answer, _, _ := b.Get(ctx, r.Key, client.ReadOptions{})
+		call.Mode = answer.GetMode()
+	case fenced && r.Holder == call.Caller:
+		answer, _, _ := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: r.Key, Holder: call.Caller}, client.ReadOptions{})
+		if rows := answer.GetLeases(); len(rows) == 1 && rows[0].Lease.Loop != rep.Console.g.Loop {
+			r.HolderLoop = rows[0].Lease.Loop
+		}
+	}
+	return call
+}
+
+// conflictData is what a phase holds after a conflict. Only this answer shows it to a writer who is not the owner.
+func conflictData(err error) string {
+	e, is := errors.AsType[*exitcode.Refused](err)
+	if !is || e.Result.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || !strings.HasPrefix(e.Result.Key, "phase:") || len(e.Result.Value) == 0 {
+		return ""
+	}
+	return OneLine(e.Result.Value)
+}
+
+// printRefusal writes a refusal to stdout for programs; people read it on stderr.
+func (rep Reporter) printRefusal(err error, step string) {
+	var e *exitcode.Refused
+	if !errors.As(err, &e) || !rep.Console.Out.Machine() || rep.Console.Out.Form == render.FormName {
+		return
+	}
+	e.Result.Hint = rep.Console.WithGlobalFlags(e.Result.GetHint())
+	o := append(render.From(jsonform.Result(e.Result)), render.Obj("next_step", step)...)
+	if perr := rep.Console.Out.Print(render.View{Object: o}); perr != nil {
+		rep.Console.Warn("%v", perr)
+	}
+}

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"crypto/tls"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
+	"raftboard/internal/tokenfile"
+	"raftboard/transport"
+	"raftboard/transport/certs"
+)
+
+// Secure is how connections to nodes are secured; nil is plaintext. The files are looked at again
+// for every new connection.
+func (g *Globals) Secure() (func() (*tls.Config, error), error) {
+	if g.TLS == (certs.Paths{}) && g.serverName == "" {
+		return nil, nil
+	}
+	if (g.TLS.Cert == "") != (g.TLS.Key == "") {
+		return nil, exitcode.Usagef("--cert me.crt --key me.key", "--cert and --key belong together: a certificate and its key")
+	}
+	files, err := certs.OpenClient(g.TLS)
+	if err != nil {
+		return nil, exitcode.Usagef(g.certHint(err), "%v", err)
+	}
+	return files.Fresh(g.serverName), nil
+}
+
+// certHint says where the name of a missing file comes from, and of another how to look into it.
+func (g *Globals) certHint(err error) string {
+	var missing *fs.PathError
+	if !errors.As(err, &missing) || !errors.Is(err, fs.ErrNotExist) {
+		return "raftboard cert show FILE"
+	}
+	named := "--cacert or RAFTBOARD_CACERT"
+	switch missing.Path {
+	case g.TLS.Cert:
+		named = "--cert or RAFTBOARD_CERT"
+	case g.TLS.Key:
+		named = "--key or RAFTBOARD_KEY_FILE"
+	}
+	return named + " names it, relative to the current directory"
+}
+
+// SecureEnv says the same to the commands of a child, wherever it goes.
+func (g *Globals) SecureEnv() []string {
+	return []string{"RAFTBOARD_CACERT=" + FromRoot(g.TLS.CA), "RAFTBOARD_CERT=" + FromRoot(g.TLS.Cert), "RAFTBOARD_KEY_FILE=" + FromRoot(g.TLS.Key),
+		"RAFTBOARD_SERVER_NAME=" + g.serverName, "RAFTBOARD_TOKEN=" + g.Token, "RAFTBOARD_TOKEN_FILE=" + FromRoot(g.TokenFile)}
+}
+
+// FromRoot makes a path good in every directory; "" is none.
+func FromRoot(path string) string {
+	if path == "" {
+		return ""
+	}
+	if whole, err := filepath.Abs(path); err == nil {
+		return whole
+	}
+	return path
+}
+
+// checkToken says before any node is asked that a token is none, and that its file is missing, or empty as a
+// failed "token create > FILE" leaves it.
+func (g *Globals) checkToken() error {
+	if g.TokenFile == "" {
+		if g.Token != "" && !isToken(g.Token) {
+			return exitcode.Usagef("--token-file my.token", "--token holds no token (rbt_…)")
+		}
+		return nil
+	}
+	text, err := tokenfile.Read(g.TokenFile)
+	if err != nil {
+		return exitcode.Usagef("--token-file my.token", "%v", err)
+	}
+	if text == "" {
+		return exitcode.Usagef("raftboard token create NAME > "+nextstep.Quote(g.TokenFile), "the token file %s is empty", g.TokenFile)
+	}
+	if !isToken(text) {
+		return exitcode.Usagef("raftboard token create NAME > my.token", "%s holds no token (rbt_…)", g.TokenFile)
+	}
+	return nil
+}
+
+// isToken tells a token from other text, which might not even go into a header.
+func isToken(text string) bool {
+	_, _, ok := transport.SplitToken(text)
+	return ok && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// ValidCredentials lists the saved credentials that were not revoked and would not have expired by now, each with the
+// time that it has left.
+func ValidCredentials(saved *boardpb.ClusterRecord) (valid []*boardpb.CredentialPut) {
+	now := saved.GetTMs() + max(0, time.Now().UnixMilli()-saved.GetWallMs())
+	for _, c := range saved.GetCredentials() {
+		if c.RevokedBy == "" && (c.ExpiresTMs == 0 || c.ExpiresTMs > now) {
+			valid = append(valid, &boardpb.CredentialPut{Credential: c, TtlMs: max(0, c.ExpiresTMs-now)})
+		}
+	}
+	return valid
+}

@@ -1,0 +1,155 @@
+package cluster
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/nextstep"
+	"raftboard/transport/certs"
+)
+
+func (a *app) certCommand() *cobra.Command {
+	return cli.Noun("cert", "Certificates for TLS, where there is no other tool for them", a.certAuthorityCommand(), a.certIssueCommand(), a.certEnsureCommand(), a.certShowCommand())
+}
+
+func (a *app) certAuthorityCommand() *cobra.Command {
+	var out, name string
+	var force bool
+	c := cli.Leaf(cli.Verb{Use: "ca", Short: "Make an authority that issues certificates: ca.crt, and ca.key, which stays secret",
+		Long:     "Whoever has ca.key can make nodes of your cluster. Nodes and clients need ca.crt only.",
+		Examples: [2]string{`raftboard cert ca --out ./certs`, `raftboard cert ca --out ./certs-2 --name 'raftboard 2027'`},
+		Args:     cobra.NoArgs,
+		Run: func(context.Context, []string) error {
+			authority, err := certs.NewAuthority(name)
+			if err != nil {
+				return err
+			}
+			return a.keepPair(authority.Pair, out, certs.AuthorityName, force)
+		}})
+	c.Flags().StringVar(&out, "out", ".", "directory for the two files")
+	c.Flags().StringVar(&name, "name", "raftboard", "of the authority")
+	c.Flags().BoolVar(&force, "force", false, "replace files that exist")
+	return c
+}
+
+func (a *app) certIssueCommand() *cobra.Command {
+	var ca, out string
+	var client, force bool
+	r := certs.Request{}
+	c := cli.Leaf(cli.Verb{Use: "issue", Short: "Issue a certificate for a node, or with --client for a client: NAME.crt and NAME.key",
+		Long: "A node's certificate opens every port, and names each host that the node is dialled by (--advertise). One\n" +
+			"for a client opens the client port only. To renew one, issue it again with --force: nodes take it without a restart.",
+		Examples: [2]string{`raftboard cert issue --ca ./certs --out ./certs --name n1 --host n1,127.0.0.1`,
+			`raftboard cert issue --ca ./certs --out ./certs --name worker-1 --client --ttl 24h`},
+		Args: cobra.NoArgs,
+		Run: func(context.Context, []string) error {
+			r.Nodes = !client
+			switch {
+			case r.Name == "" || r.Name != filepath.Base(r.Name) || strings.HasPrefix(r.Name, ".") || r.Name == certs.AuthorityName:
+				return exitcode.Usagef("--name n1", "--name %q cannot name a certificate and its files", r.Name)
+			case r.Nodes && len(r.Hosts) == 0:
+				return exitcode.Usagef("--host n1,127.0.0.1", "a node needs --host: the names and addresses that it is dialled by")
+			case r.TTL <= 0:
+				return exitcode.Usagef("--ttl 720h", "--ttl %v must be above zero", r.TTL)
+			}
+			authority, err := certs.OpenAuthority(ca)
+			if err != nil {
+				return exitcode.Usagef("raftboard cert ca --out "+nextstep.Quote(ca), "--ca: %v", err)
+			}
+			pair, err := authority.Issue(r)
+			if err != nil {
+				return err
+			}
+			return a.keepPair(pair, out, r.Name, force)
+		}})
+	c.Flags().StringVar(&ca, "ca", ".", "directory with ca.crt and ca.key")
+	c.Flags().StringVar(&out, "out", ".", "directory for the two files")
+	c.Flags().StringVar(&r.Name, "name", "", "of the node or the client")
+	c.Flags().StringSliceVar(&r.Hosts, "host", nil, "names and addresses that the node is dialled by")
+	c.Flags().BoolVar(&client, "client", false, "for a client, good for nothing else")
+	c.Flags().DurationVar(&r.TTL, "ttl", 30*24*time.Hour, "how long it is valid")
+	c.Flags().BoolVar(&force, "force", false, "replace files that exist")
+	return c
+}
+
+// keepPair writes a pair and shows what was made.
+func (a *app) keepPair(pair certs.Pair, dir, name string, force bool) error {
+	at, err := pair.Write(dir, name, force)
+	if errors.Is(err, fs.ErrExist) {
+		return exitcode.Usagef("--force replaces it, --out names another directory", "%v", err)
+	}
+	if err != nil {
+		return err
+	}
+	if !a.g.Quiet && !a.console.Out.Machine() {
+		_, _ = fmt.Fprintf(a.console.Stderr, "wrote %s and %s\n", at.Cert, at.Key)
+	}
+	return a.showCertificates(at.Cert)
+}
+
+func (a *app) certShowCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "show FILE", Short: "Say what the certificates in a file are good for, and until when",
+		Examples: [2]string{`raftboard cert show ./certs/n1.crt`, `raftboard cert show ./certs/n1.crt -o json`},
+		Args:     cobra.ExactArgs(1),
+		Run:      func(_ context.Context, args []string) error { return a.showCertificates(args[0]) }})
+}
+
+func (a *app) showCertificates(path string) error {
+	text, err := a.console.In.Bytes(path)
+	if err != nil {
+		return err
+	}
+	list, err := certs.Parse(text)
+	if err != nil {
+		return exitcode.Usagef("raftboard cert show ./certs/n1.crt", "%s: %v", userfile.Label(path), err)
+	}
+	v := render.View{Table: &render.Table{Columns: render.Cols("SUBJECT", "NAMES", "GOOD FOR", "EXPIRES", "ISSUER", "+SERIAL")}}
+	for _, c := range list {
+		hosts := slices.Clone(c.DNSNames)
+		for _, ip := range c.IPAddresses {
+			hosts = append(hosts, ip.String())
+		}
+		for _, uri := range c.URIs {
+			hosts = append(hosts, uri.String())
+		}
+		use, expires, serial := goodFor(c), render.Time(c.NotAfter.UnixMilli()), hex.EncodeToString(c.SerialNumber.Bytes())
+		v.Lines = append(v.Lines, render.Obj("subject", c.Subject.String(), "names", append([]string{}, hosts...), "good_for", use,
+			"expires", expires, "issuer", c.Issuer.String(), "serial", serial))
+		v.Names = append(v.Names, c.Subject.CommonName)
+		if time.Now().After(c.NotAfter) {
+			expires += " (expired)"
+		}
+		v.Table.Row(c.Subject.String(), render.Or(strings.Join(hosts, ",")), use, expires, c.Issuer.String(), serial)
+	}
+	return a.console.Out.Print(v)
+}
+
+// goodFor says what a certificate opens.
+func goodFor(c *x509.Certificate) string {
+	uses := func(u x509.ExtKeyUsage) bool {
+		return slices.Contains(c.ExtKeyUsage, u) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) || len(c.ExtKeyUsage) == 0
+	}
+	switch {
+	case c.IsCA:
+		return "issuing"
+	case slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth):
+		return "nodes"
+	case uses(x509.ExtKeyUsageClientAuth):
+		return "clients"
+	}
+	return "nothing here"
+}

@@ -1,0 +1,76 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/transport/certs"
+)
+
+func (a *app) certEnsureCommand() *cobra.Command {
+	var ca, out string
+	r := certs.Request{Name: "node", Nodes: true}
+	c := cli.Leaf(cli.Verb{Use: "ensure", Short: "Create or renew all that nodes need for TLS: node.crt, node.key and ca.crt",
+		Long: "This command is safe to repeat, so a container can run it at every start. It creates the authority in --ca once, and\n" +
+			"copies its ca.crt to --out. It issues node.crt if that is missing, lacks a host, or has less than half of --ttl left.",
+		Examples: [2]string{`raftboard cert ensure --ca ./ca --out ./tls --host n1,n2,n3,localhost`,
+			`raftboard cert ensure --ca ./ca --out ./tls --host n1 --ttl 720h`},
+		Args: cobra.NoArgs,
+		Run: func(context.Context, []string) error {
+			if len(r.Hosts) == 0 || r.TTL <= 0 {
+				return exitcode.Usagef("--host n1,127.0.0.1 --ttl 720h", "a certificate needs at least one --host, and a --ttl above zero")
+			}
+			paths := certs.Paths{Cert: filepath.Join(out, "node.crt"), Key: filepath.Join(out, "node.key"), CA: filepath.Join(ca, "ca.crt")}
+			authority, err := ensureAuthority(paths.CA, filepath.Join(out, "ca.crt"))
+			if err != nil {
+				return err
+			}
+			if files, err := certs.OpenNode(paths); err == nil && time.Until(files.Expires()) > r.TTL/2 &&
+				!slices.ContainsFunc(r.Hosts, func(host string) bool { return files.Names(host) != nil }) {
+				return a.showCertificates(paths.Cert)
+			}
+			pair, err := authority.Issue(r)
+			if err != nil {
+				return err
+			}
+			return a.keepPair(pair, out, r.Name, true)
+		}})
+	c.Flags().StringVar(&ca, "ca", ".", "directory for ca.crt and ca.key, which nodes should not see")
+	c.Flags().StringVar(&out, "out", ".", "directory for the nodes' three files")
+	c.Flags().StringSliceVar(&r.Hosts, "host", nil, "names and addresses by which others reach the nodes")
+	c.Flags().DurationVar(&r.TTL, "ttl", 2*365*24*time.Hour, "how long a new certificate is valid")
+	return c
+}
+
+// ensureAuthority opens or creates the authority with the certificate caFile, and sees that the bundle trusts it.
+// It never changes an existing bundle, because that would lock out every client.
+func ensureAuthority(caFile, bundle string) (*certs.Authority, error) {
+	dir := filepath.Dir(caFile)
+	authority, err := certs.OpenAuthority(dir)
+	trusted, bundleErr := certs.Read(bundle)
+	if errors.Is(bundleErr, fs.ErrNotExist) {
+		if errors.Is(err, fs.ErrNotExist) {
+			if authority, err = certs.NewAuthority("raftboard"); err == nil {
+				_, err = authority.Write(dir, certs.AuthorityName, false)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		return authority, authority.WriteBundle(bundle)
+	}
+	own, ownErr := certs.Read(caFile)
+	if errors.Is(err, fs.ErrNotExist) || bundleErr == nil && ownErr == nil && !slices.ContainsFunc(trusted, own[0].Equal) {
+		return nil, exitcode.Usagef("restore that authority, or delete "+bundle+" and give every client the new one",
+			"%s trusts an authority that is not in %s", bundle, dir)
+	}
+	return authority, errors.Join(err, bundleErr)
+}

@@ -1,0 +1,233 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+type app struct {
+	g       *cli.Globals
+	console *cli.Console
+	remote  *cli.Remote
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
+	a := &app{g: g, console: console, remote: remote}
+	return []*cobra.Command{a.statusCommand(), a.nodeCommand(), a.certCommand(), a.tokenCommand()}
+}
+
+type statusFlags struct {
+	local, check, watch bool
+}
+
+func (a *app) statusCommand() *cobra.Command {
+	var f statusFlags
+	c := cli.Leaf(cli.Verb{Use: "status", Short: "Who leads, who lags, what is wrong, on one screen",
+		Long:     "--check ends with 0 (healthy), 1 (works, but look), 2 (no writes possible) or 3 (nobody answers), for monitoring.",
+		Examples: [2]string{`raftboard status`, `raftboard status --check --local`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			for {
+				err := a.status(ctx, f)
+				if err != nil || !f.watch {
+					return err
+				}
+				if err := cli.Pause(ctx, time.Second); err != nil {
+					return err
+				}
+			}
+		}})
+	c.Flags().BoolVar(&f.local, "local", false, "only what the first node that answers knows by itself")
+	c.Flags().BoolVar(&f.check, "check", false, "one line and an exit code for monitoring")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "again every second until interrupted")
+	return c
+}
+
+func (a *app) status(ctx context.Context, f statusFlags) error {
+	s, err := a.remote.AskStatus(ctx, f.local)
+	if f.check {
+		return a.checkStatus(s, err)
+	}
+	if err != nil {
+		return err
+	}
+	table := nodeTable(s.GetNodes(), s.GetLeader().GetNodeId())
+	table.Title = statusTitle(s)
+	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
+		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J")
+	}
+	var names []string
+	for _, n := range s.GetNodes() {
+		names = append(names, n.GetName())
+	}
+	if err := a.console.Out.Print(render.View{Object: render.From(jsonform.Status(s)), Names: names, Table: table}); err != nil {
+		return err
+	}
+	if !a.console.Out.Machine() {
+		return a.statusRest(ctx, s)
+	}
+	return nil
+}
+
+// checkStatus is for monitoring: one line, and OK, WARN, CRIT or UNKNOWN as 0 to 3.
+func (a *app) checkStatus(s *wirepb.StatusResponse, err error) error {
+	level, text := 0, ""
+	switch {
+	case err != nil:
+		level, text = 3, err.Error()
+	case s.GetLeader().GetNodeId() == "":
+		level, text = 2, "no leader"
+	case s.GetHealth() != "healthy" || len(s.GetWarnings()) > 0:
+		level, text = 1, s.GetHealth()+": "+strings.Join(append(troubles(s.GetNodes()), s.GetWarnings()...), "; ")
+	default:
+		text = statusTitle(s)
+	}
+	word := []string{"OK", "WARN", "CRIT", "UNKNOWN"}[level]
+	o := render.Obj("check", strings.ToLower(word), "text", text)
+	if err := a.console.Out.Print(render.View{Object: o, Names: []string{word}, Text: word + " " + text}); err != nil || level == 0 {
+		return err
+	}
+	return &exitcode.Silent{Status: level}
+}
+
+// troubles names the nodes that are not ready, and why.
+func troubles(nodes []*wirepb.NodeState) (list []string) {
+	for _, n := range nodes {
+		switch {
+		case n.GetReady():
+		case n.GetRole() == "unreachable" || n.GetNote() == "":
+			list = append(list, n.GetName()+" is "+n.GetRole())
+		default:
+			list = append(list, n.GetName()+": "+n.GetNote())
+		}
+	}
+	return list
+}
+
+func statusTitle(s *wirepb.StatusResponse) string {
+	answering := 0
+	up := int64(0)
+	for _, n := range s.GetNodes() {
+		if n.GetRole() != "unreachable" && n.GetSuffrage() == "voter" {
+			answering++
+		}
+		up = max(up, n.GetUptimeMs())
+	}
+	name := cmp.Or(s.GetClusterName(), s.GetClusterId())
+	voters := fmt.Sprintf("%d/%d voters   can lose %d", answering, s.GetVoters(), s.GetCanLose())
+	if len(s.GetNodes()) < int(s.GetVoters()) { // with --local
+		voters = fmt.Sprintf("%d voters, others not asked", s.GetVoters())
+	}
+	return fmt.Sprintf("CLUSTER %s   %s   %s   term %d   up %s", render.Or(name), s.GetHealth(), voters,
+		s.GetLeader().GetTerm(), render.Duration(up))
+}
+
+// statusRest is what stands below the table: boards, holds that look stuck, warnings.
+func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
+	w := render.Document(a.console.Stdout, a.console.StdoutTerminal)
+	if s.GetCluster().GetLeaderTerm() != 0 { // a node that has applied nothing does not know the level
+		if _, err := fmt.Fprintf(w, "\n%s\n", levelLine(s)); err != nil {
+			return err
+		}
+	}
+	if len(s.GetBoards()) > 0 {
+		_, _ = fmt.Fprintln(w)
+		if err := a.console.Out.Print(render.View{Table: cli.BoardTable(s.GetBoards())}); err != nil {
+			return err
+		}
+	}
+	if s.GetLeader().GetNodeId() != "" {
+		a.stuckHolds(ctx)
+	}
+	for _, warning := range s.GetWarnings() {
+		a.console.Warn("warning: %s", warning)
+	}
+	return nil
+}
+
+// stuckHolds names leases that ran out and that nobody took since.
+func (a *app) stuckHolds(ctx context.Context) {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return
+	}
+	answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Reclaimable: true, Limit: 6}, a.remote.Reading())
+	if err != nil {
+		return // a status without it is better than none
+	}
+	for i, row := range answer.GetLeases() {
+		if i == 5 {
+			a.console.Suggest("warning: more leases of board %s ran out: raftboard claims --reclaimable", a.g.Board)
+			return
+		}
+		a.console.Warn("warning: the lease of %s ran out and nobody has claimed it since (generation %d)",
+			row.GetLease().GetKey(), row.GetLease().GetGeneration())
+	}
+}
+
+// nodeTable is one row a node. ADDRESS is what --endpoints takes. LAG counts the entries a node has not applied of those the furthest one has.
+func nodeTable(nodes []*wirepb.NodeState, leader string) *render.Table {
+	t := &render.Table{Columns: render.Cols("NODE", "ADDRESS", "STATE", "VERSION", "APPLIED", "LAG", "LAST CONTACT",
+		"STATE SIZE", "LOG SIZE",
+		"DISK FREE", "+OLDEST LOG", "+LAST RESTORE", "+SLOWEST STORE", "+RAFT", "+ID", "NOTES")}
+	newest := uint64(0)
+	for _, n := range nodes {
+		newest = max(newest, n.GetApplied())
+	}
+	for _, n := range nodes {
+		state := render.Cell{Text: n.GetRole()}
+		if n.GetSuffrage() == "nonvoter" {
+			state.Text += " (no vote)"
+		}
+		switch {
+		case n.GetId() == leader && leader != "":
+			state.Style = render.Good
+		case n.GetRole() != "follower" && n.GetRole() != "leader":
+			state.Style = render.Bad
+		}
+		lag, contact, applied, size, log, free, oldest, restore, slowest := "", "", "", "", "", "", "", "", ""
+		if n.GetRole() != "unreachable" { // else nothing of it is known
+			lag, applied, size = cli.Num(newest-n.GetApplied()), cli.Num(n.GetApplied()), render.Bytes(n.GetStateBytes())
+			log, free = render.Bytes(n.GetLogBytes()), render.Bytes(n.GetDiskFreeBytes())
+			slowest = render.Duration(n.GetSlowestStoreMs())
+		}
+		if n.GetOldestLogMs() >= 0 {
+			oldest = render.Duration(n.GetOldestLogMs())
+		}
+		if n.GetLastRestoreMs() >= 0 {
+			restore = render.Duration(n.GetLastRestoreMs())
+		}
+		if n.GetLastContactMs() >= 0 && n.GetRole() == "follower" {
+			contact = render.Duration(n.GetLastContactMs())
+		}
+		t.Rows = append(t.Rows, []render.Cell{{Text: n.GetName()}, {Text: n.GetGrpcAddr()}, state, {Text: n.GetVersion()},
+			{Text: applied}, {Text: lag}, {Text: contact}, {Text: size}, {Text: log}, {Text: free}, {Text: oldest}, {Text: restore},
+			{Text: slowest}, {Text: n.GetRaftAddr()}, {Text: n.GetId()}, {Text: cli.Plain(n.GetNote())}})
+	}
+	return t
+}
+
+// levelLine is the line of status that shows the feature level.
+func levelLine(s *wirepb.StatusResponse) string {
+	line := fmt.Sprintf("FEATURE LEVEL %d", s.GetCluster().GetLevel())
+	limited, unreachable := jsonform.LevelHolders(s)
+	if len(limited) > 0 {
+		line += "   held by " + strings.Join(limited, ", ") + " (an older binary, or --max-feature-level)"
+	}
+	if len(unreachable) > 0 {
+		line += "   waiting for " + strings.Join(unreachable, ", ") + " (unreachable)"
+	}
+	return line
+}

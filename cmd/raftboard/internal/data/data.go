@@ -1,0 +1,142 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+)
+
+type app struct {
+	g         *cli.Globals
+	console   *cli.Console
+	remote    *cli.Remote
+	completer cli.Completer
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
+	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
+	return []*cobra.Command{a.setCommand(), a.appendCommand(), a.deleteCommand(), a.txnCommand(), a.getCommand(),
+		a.historyCommand(), a.listCommand(), a.watchCommand(), a.dumpCommand(), a.diffCommand(),
+		a.traceCommand(), a.invalidateCommand(), a.whoReadCommand(), a.whyCommand()}
+}
+
+// versionFlag is --if-version: absent, a number, or '*'.
+type versionFlag struct {
+	number    uint64
+	overwrite bool
+}
+
+func (v *versionFlag) String() string { return "" }
+func (v *versionFlag) Type() string   { return "N|*" }
+func (v *versionFlag) Set(s string) error {
+	if s == "*" {
+		*v = versionFlag{overwrite: true}
+		return nil
+	}
+	n, err := strconv.ParseUint(s, 10, 64)
+	if err != nil {
+		return fmt.Errorf("%q is neither a version nor '*'", s)
+	}
+	*v = versionFlag{number: n}
+	return nil
+}
+
+func (a *app) setCommand() *cobra.Command {
+	var value cli.ValueFlags
+	var lease cli.LeaseFlags
+	var version versionFlag
+	var source, summary string
+	var cites []string
+	c := cli.Leaf(cli.Verb{Use: "set KEY VALUE|-|@FILE", Short: "Store a JSON value under a key",
+		Long: "Without --if-version the key must not exist now. With it, the write happens only if the key is still at\n" +
+			"that version; otherwise nothing is written, the answer says who changed it, and the exit code is 4.",
+		Examples: [2]string{`raftboard set plan/current '{"goal":"ship"}'`,
+			`raftboard set draft @draft.md --text --if-version 5`},
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			raw, err := value.Read(a.console.In, args[1:])
+			if err != nil {
+				return err
+			}
+			return a.write(ctx, "set", &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: args[0], Value: raw,
+				IfVersion: version.number, Overwrite: version.overwrite, Generation: lease.Of(args[0]), Source: source,
+				ForClaim: lease.ForClaim(), Cites: cites, Summary: summary}}})
+		}})
+	value.Declare(c.Flags())
+	lease.DeclareClaim(c.Flags())
+	c.Flags().Var(&version, "if-version", "the version you read; '*' overwrites, where the mode allows it")
+	c.Flags().StringVar(&source, "source", "", "where this comes from (URL, tool, key)")
+	c.Flags().StringVar(&summary, "summary", "", "what it says, on one line of at most 200 characters")
+	cli.CiteFlag(c.Flags(), &cites)
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+func (a *app) appendCommand() *cobra.Command {
+	var value cli.ValueFlags
+	var lease cli.LeaseFlags
+	var source, summary string
+	var unique bool
+	var cites []string
+	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE", Short: "Add an item to an append key; it never conflicts",
+		Examples: [2]string{`raftboard append facts/api '{"port":8970}'`,
+			`echo "two lines" | raftboard append findings/log - --text`},
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			raw, err := value.Read(a.console.In, args[1:])
+			if err != nil {
+				return err
+			}
+			return a.write(ctx, "append", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: args[0],
+				Value:      raw,
+				Generation: lease.Of(args[0]), Source: source, ForClaim: lease.ForClaim(), Cites: cites, Summary: summary,
+				Unique: unique}}})
+		}})
+	value.Declare(c.Flags())
+	lease.DeclareClaim(c.Flags())
+	c.Flags().StringVar(&source, "source", "", "where this comes from (URL, tool, key)")
+	c.Flags().StringVar(&summary, "summary", "", "what it says, on one line of at most 200 characters")
+	c.Flags().BoolVar(&unique, "unique", false, "add nothing if an equal item is there, in a namespace that is unique")
+	cli.CiteFlag(c.Flags(), &cites)
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+func (a *app) deleteCommand() *cobra.Command {
+	var lease cli.LeaseFlags
+	var version uint64
+	c := cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key; its versions go on rising",
+		Examples: [2]string{`raftboard delete results/worker-1/old`, `raftboard delete draft --if-version 7`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			return a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
+				IfVersion: version, Generation: lease.Of(args[0])}}})
+		}})
+	lease.Declare(c.Flags())
+	c.Flags().Uint64Var(&version, "if-version", 0, "the version you read (needed in shared namespaces)")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// write sends a change of one key under the leases of --loop, and prints its answer.
+func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error {
+	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
+		return err
+	}
+	send := a.remote.Apply
+	if cmp.Or(cmd.GetSet().GetGeneration(), cmd.GetAppend().GetGeneration(), cmd.GetDelete().GetGeneration()) != 0 {
+		send = a.remote.ApplyInLoop
+	}
+	r, err := send(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	return a.console.PrintWrite(did, cmd, r)
+}

@@ -1,0 +1,198 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) invalidateCommand() *cobra.Command {
+	var reason string
+	c := cli.Leaf(cli.Verb{Use: "invalidate REF", Short: "Mark a version of a key, or a message, as wrong; what rests on it is marked too",
+		Long: "A ref is a key, a version of it, or msg:N. The record stays readable; views hide it, and whatever cites it, directly or\n" +
+			"through others, is shown with the mark. Its author, an orchestrator, a supervisor and an operator may.",
+		Examples: [2]string{`raftboard invalidate facts/api@3 --reason 'measured on the wrong host'`, `raftboard trace facts/api@3`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Invalidate{Invalidate: &boardpb.Invalidate{Ref: args[0], Reason: reason}}})
+			if err != nil {
+				return err
+			}
+			ref := versionRef(r.GetKey(), r.GetVersion())
+			if err := a.console.PrintResult(r, fmt.Sprintf("invalidated %s  rev %d", ref, r.GetRev())); err != nil {
+				return err
+			}
+			a.console.Suggest("who has read it: raftboard who-read %s", ref)
+			return a.sayFirstReason(ctx, ref, reason)
+		}})
+	c.Flags().StringVar(&reason, "reason", "", "why, for whoever rests on it")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// sayFirstReason tells whoever invalidates a record again that their reason was not stored.
+func (a *app) sayFirstReason(ctx context.Context, ref, reason string) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil || reason == "" {
+		return err
+	}
+	answer, _, err := b.Trace(ctx, ref, 1, 0, a.remote.Reading())
+	if v := answer.GetMark().GetInvalidation(); err == nil && v != nil && v.GetReason() != reason {
+		a.console.Warn("%s had invalidated it before, and that reason stays: %q", v.GetAuthor(), v.GetReason())
+	}
+	return nil // what was asked for is done
+}
+
+// versionRef names a version of a key, or a message, which has one.
+func versionRef(key string, version uint64) string {
+	if version == 0 {
+		return key
+	}
+	return fmt.Sprintf("%s@%d", key, version)
+}
+
+func (a *app) traceCommand() *cobra.Command {
+	var limit, after uint32
+	c := cli.Leaf(cli.Verb{Use: "trace REF", Short: "Where a record comes from, and what was built on it",
+		Long: "Citations are followed through the versions that the board still keeps. A record that is connected only through a version\n" +
+			"that is gone is not listed. If that may hide an invalidation, reading the record says \"" + jsonform.SourcesUnknown + "\".",
+		Examples: [2]string{`raftboard trace facts/api@3`, `raftboard trace draft -o json | jq '.rows[] | select(.cites_it)'`},
+		Args:     cobra.ExactArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			answer, read, err := b.Trace(ctx, args[0], limit, after, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			return a.printTrace(answer, read.Rev)
+		})})
+	c.Flags().Uint32Var(&limit, "limit", 200, "at most this many rows, up to 200")
+	c.Flags().Uint32Var(&after, "after", 0, "continue behind so many rows")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+func (a *app) whoReadCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "who-read REF", Short: "Who was shown what others wrote in a record, the last reader first",
+		Long: "A ref is a key (any version), a version of it, or a lease (what its earlier holders left). The last 32 readers of\n" +
+			"each record are kept. Receipts follow the reads by a second; what was lost of them on the whole board is said.",
+		Examples: [2]string{`raftboard who-read facts/api@3`, `raftboard who-read draft -o json | jq -r '.readers[].principal'`},
+		Args:     cobra.ExactArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			answer, read, err := b.WhoRead(ctx, args[0], a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			return a.printReaders(answer, read.Rev)
+		})})
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+func (a *app) printReaders(w *wirepb.WhoReadAnswer, rev uint64) error {
+	view := render.View{Table: &render.Table{Columns: render.Cols("READER", "VERSIONS", "READS", "LAST", "NOTE", "+LOOP"), Empty: "nobody is known to have read it"}}
+	for _, row := range w.GetReaders() {
+		r, note := row.GetReader(), ""
+		versions := cli.Num(r.GetHighestVersion())
+		if r.GetLowestVersion() < r.GetHighestVersion() {
+			versions = fmt.Sprintf("%d to %d", r.GetLowestVersion(), r.GetHighestVersion())
+		}
+		if row.GetPerhaps() {
+			note = "older and newer ones; this one perhaps"
+		}
+		view.Table.Row(r.GetPrincipal(), versions, cli.Num(r.GetCount()), render.Time(r.GetWallMs()), note, r.GetLoop())
+		view.Names = append(view.Names, r.GetPrincipal())
+	}
+	view.SetList(jsonform.Readers(rev, w), "readers")
+	if w.GetForgotten() > 0 {
+		a.console.Warn("readers that had to go for later ones: %d", w.GetForgotten())
+	}
+	if w.GetDropped() > 0 {
+		a.console.Warn("the receipts of %d reads of this board were lost: there may be other readers", w.GetDropped())
+	}
+	return a.console.Out.Print(view)
+}
+
+func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
+	e := t.GetEntry()
+	view := render.View{Table: &render.Table{Columns: render.Cols("WAY", "REF", "TIME", "AUTHOR", "STATE", "+REV", "+SOURCE")}}
+	view.Table.Row("this", versionRef(e.GetKey(), e.GetVersion()), render.Time(e.GetWallMs()), e.GetAuthor(),
+		because(jsonform.MarkWord(t.GetMark()), t.GetMark().GetInvalidation()), cli.Num(e.GetRev()), e.GetSource())
+	for _, row := range t.GetRows() {
+		way := fmt.Sprintf("rests on (%d)", row.GetDistance())
+		if row.GetCitesIt() {
+			way = fmt.Sprintf("cited by (%d)", row.GetDistance())
+		}
+		state, e := "", row.GetEntry()
+		switch {
+		case strings.HasPrefix(row.GetRef(), "phase:"), strings.HasPrefix(row.GetRef(), "lease:"):
+			state = "not a record of a key"
+		case e == nil:
+			state = "no longer kept"
+		}
+		if row.GetInvalidation() != nil {
+			state = because("invalidated", row.GetInvalidation())
+		}
+		name := strings.TrimPrefix(row.GetRef(), "kv:") // as get and the first row have it
+		view.Names = append(view.Names, name)
+		view.Table.Row(way, name, render.Time(e.GetWallMs()), e.GetAuthor(), state, cli.Num(e.GetRev()), e.GetSource())
+	}
+	for _, row := range t.GetReaders() {
+		r := row.GetReader()
+		state := fmt.Sprintf("reads %d", r.GetCount())
+		if row.GetPerhaps() {
+			state = "read it perhaps"
+		}
+		view.Table.Row("read by", versionRef(e.GetKey(), e.GetVersion()), render.Time(r.GetWallMs()), r.GetPrincipal(), state)
+	}
+	view.SetList(jsonform.Trace(rev, t), "rows")
+	if t.GetNext() > 0 {
+		a.console.Warn("more rows: --after %d", t.GetNext())
+	}
+	if t.GetTruncated() {
+		a.console.Suggest("more is connected with it than is looked through: trace the last rows to go on; raftboard dump -o json has each entry's citations")
+	}
+	return a.console.Out.Print(view)
+}
+
+// because adds the reason of an invalidation to the word for it.
+func because(word string, v *boardpb.Invalidation) string {
+	if v.GetReason() == "" {
+		return word
+	}
+	return word + ": " + v.GetReason()
+}
+
+func (a *app) whyCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "why KEY", Short: "Who holds it, what it waits for, what waits for it, since when, and what ends that",
+		Long:     "KEY is a key, or phase:ID. Each row that hinders somebody has the command that ends it; who may run it, its help says.",
+		Examples: [2]string{`raftboard why claims/build`, `raftboard why phase:research -o json | jq -r '.rows[].command'`},
+		Args:     cobra.ExactArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			answer, read, err := b.Why(ctx, args[0], a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			view := render.View{Names: []string{args[0]},
+				Table: &render.Table{Columns: render.Cols("WHAT", "WHO", "ABOUT", "SINCE", "ENDS IN", "COMMAND")}}
+			for _, r := range answer.GetRows() {
+				ends := ""
+				if r.GetEndsInMs() > 0 {
+					ends = render.Duration(r.GetEndsInMs())
+				}
+				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.console.WithGlobalFlags(r.GetCommand()))
+			}
+			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.console.WithGlobalFlags), "rows")
+			return a.console.Out.Print(view)
+		})})
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}

@@ -1,0 +1,368 @@
+package data
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+type getFlags struct {
+	raw, meta, watch bool
+	atRev            uint64
+}
+
+func (a *app) getCommand() *cobra.Command {
+	var f getFlags
+	c := cli.Leaf(cli.Verb{Use: "get KEY[@VERSION]|PATTERN…", Short: "Read the newest version of keys, or the one that is named",
+		Long: "A pattern stands for the keys that match it, and a trailing / for all keys below. Each key or pattern without a value\n" +
+			"gets a line on stderr; the others are still printed, and the exit code is 3.",
+		Examples: [2]string{`raftboard get plan/current --raw | jq .goal`, `raftboard get findings/api@1 -o json`},
+		Args:     cobra.MinimumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if f.raw && f.meta {
+				return exitcode.Usagef("leave out one of them", "--raw and --meta exclude each other")
+			}
+			if f.watch && f.atRev > 0 {
+				return exitcode.Usagef("leave out one of them", "--watch shows what comes, --at-rev what was")
+			}
+			return a.get(ctx, args, f)
+		}})
+	c.Flags().BoolVar(&f.raw, "raw", false, "the value alone, byte for byte")
+	c.Flags().BoolVar(&f.meta, "meta", false, "everything but the value")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "go on with every later version until interrupted")
+	a.g.AtRevFlag(c, &f.atRev)
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// get reads keys one by one; the first refusal is reported after the rest has been printed.
+func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	var first error
+	shown := uint64(0)
+	view := render.View{Table: &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES",
+		"+SOURCE", "VALUE")}}
+	keys = cli.AsPatterns(keys)
+	hasPattern := slices.ContainsFunc(keys, isPattern)
+	miss := func(err error) {
+		if first == nil {
+			first = err
+		} else {
+			a.console.Warn("%v", err)
+		}
+	}
+	var matched []string
+	for _, key := range keys {
+		if !isPattern(key) {
+			matched = append(matched, key)
+			continue
+		}
+		items, rev, err := a.listPages(ctx, b, key, listFlags{limit: math.MaxInt32 / 4, sort: "key", atRev: f.atRev}, byKey)
+		if err != nil {
+			miss(err)
+		} else if len(items) == 0 && !f.watch {
+			miss(cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no key matches "+key, "raftboard list shows what is there"))
+		}
+		shown = cmp.Or(shown, rev)
+		for _, it := range items {
+			matched = append(matched, it.GetKey())
+		}
+	}
+	for _, key := range matched {
+		answer, read, err := jsonform.GetRef(ctx, b, key, a.remote.ReadingAt(f.atRev))
+		if err != nil {
+			if miss(cli.Refused(err)); ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable {
+				break // every further key would wait as long
+			}
+			continue
+		}
+		e := answer.GetEntry()
+		if shown == 0 {
+			shown = read.Rev // later keys may show more: a version twice is better than one that is missing
+		}
+		if n := answer.GetCount(); n > 1 && !a.console.Out.Machine() {
+			a.console.Suggest("1 of %d items: raftboard history %s", n, e.GetKey())
+		}
+		if f.raw {
+			if err := a.console.Raw(e.GetValue(), f.watch || hasPattern); err != nil {
+				return err
+			}
+			continue
+		}
+		if word := jsonform.MarkWord(answer.GetMark()); word != "" {
+			a.console.Suggest("%s@%d: %s; see raftboard trace %s@%d", e.GetKey(), e.GetVersion(), word, e.GetKey(), e.GetVersion())
+		}
+		view.Lines = append(view.Lines, render.From(jsonform.Get(answer, read.TMs, !f.meta)))
+		view.Names = append(view.Names, e.GetKey())
+		value := string(e.GetValue())
+		if f.meta {
+			value = ""
+		}
+		view.Table.Row(e.GetKey(), cli.Num(e.GetVersion()), cli.Num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
+			cli.Num(uint64(len(e.GetValue()))), e.GetSource(), value)
+	}
+	if len(keys) == 1 && len(view.Lines) == 1 && !hasPattern {
+		view.Object = view.Lines[0]
+	}
+	if len(view.Lines) > 0 {
+		if err := a.console.Out.Print(view); err != nil {
+			return err
+		}
+	}
+	if first != nil || !f.watch {
+		a.console.SayRev(shown)
+		return first
+	}
+	return a.follow(ctx, b, keys, shown+1, f.raw)
+}
+
+func (a *app) historyCommand() *cobra.Command {
+	var limit uint32
+	var since, atRev uint64
+	var diff bool
+	c := cli.Leaf(cli.Verb{Use: "history KEY", Short: "Versions of a key, newest first",
+		Examples: [2]string{`raftboard history draft --limit 5`, `raftboard history draft --diff`},
+		Args:     cobra.ExactArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			if diff {
+				limit, since = 2, 0
+			}
+			answer, rev, err := historyPages(ctx, b, args[0], cmp.Or(limit, 50), since, a.remote.ReadingAt(atRev))
+			if err != nil {
+				return cli.Refused(err)
+			}
+			if diff {
+				return a.printDiff(answer.GetEntries())
+			}
+			defer a.console.SayRev(rev)
+			return a.printHistory(answer, rev, since)
+		})})
+	c.Flags().Uint32Var(&limit, "limit", 50, "at most this many versions")
+	c.Flags().Uint64Var(&since, "since", 0, "only versions written after this rev")
+	a.g.AtRevFlag(c, &atRev)
+	c.Flags().BoolVar(&diff, "diff", false, "what the newest version changed, line by line")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// historyPages reads up to limit versions, newest first. It stops at the page that reaches the rev since.
+func historyPages(ctx context.Context, b *client.Board, key string, limit uint32, since uint64, opts client.ReadOptions) (*wirepb.HistoryAnswer, uint64, error) {
+	all, read, err := b.History(ctx, key, limit, 0, opts)
+	if err != nil {
+		return nil, 0, err
+	}
+	for page := all; all.HasMore && len(page.Entries) > 0 && uint32(len(all.Entries)) < limit; {
+		last := page.Entries[len(page.Entries)-1]
+		if last.Rev <= since {
+			break
+		}
+		if page, _, err = b.History(ctx, key, limit-uint32(len(all.Entries)), last.Version, opts); err != nil {
+			return nil, 0, err
+		}
+		all.Entries, all.Marks, all.HasMore = append(all.Entries, page.Entries...), append(all.Marks, page.Marks...), page.HasMore
+	}
+	return all, read.Rev, nil
+}
+
+func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) error {
+	view := render.View{Table: &render.Table{Columns: render.Cols("VERSION", "REV", "TIME", "AUTHOR", "+BYTES", "+LOOP", "+SOURCE", "+STATE", "VALUE")}}
+	marks := jsonform.MarksByRef(answer.GetMarks())
+	for _, e := range answer.GetEntries() {
+		if e.GetRev() <= since {
+			continue
+		}
+		value := string(e.GetValue())
+		if e.GetDeleted() {
+			value = "(deleted)"
+		}
+		view.Names = append(view.Names, fmt.Sprintf("%s@%d", e.GetKey(), e.GetVersion()))
+		view.Table.Row(cli.Num(e.GetVersion()), cli.Num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
+			cli.Num(uint64(len(e.GetValue()))), e.GetLoop(), e.GetSource(), jsonform.MarkWord(jsonform.MarkOf(marks, e)), value)
+	}
+	view.SetList(jsonform.History(rev, answer, since), "versions")
+	if answer.GetHasMore() && len(view.Lines) == len(answer.GetEntries()) {
+		a.console.Warn("there are older versions: a larger --limit shows them")
+	}
+	return a.console.Out.Print(view)
+}
+
+type listFlags struct {
+	limit        uint32
+	author, sort string
+	after        string
+	atRev        uint64
+}
+
+func (a *app) listCommand() *cobra.Command {
+	var f listFlags
+	c := cli.Leaf(cli.Verb{Use: "list [PATTERN…]", Short: "Keys without values; a listing reserves nothing",
+		Long:     "* matches within one segment, a trailing / or ** as the last segment everything below. Without a pattern: everything.",
+		Examples: [2]string{`raftboard list 'claims/*'`, `raftboard list 'results/**' --author worker-1 --sort rev`},
+		Args:     cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			patterns := cli.AsPatterns(args)
+			if len(args) == 0 {
+				patterns = []string{"**"}
+			}
+			return a.remote.WithinKeys(ctx, "list", args, a.list(ctx, patterns, f))
+		}})
+	c.Flags().Uint32Var(&f.limit, "limit", 200, "at most this many keys")
+	c.Flags().StringVar(&f.author, "author", "", "only keys whose newest version is from this author")
+	c.Flags().StringVar(&f.sort, "sort", "key", "key, rev (newest first), bytes (largest first)")
+	c.Flags().StringVar(&f.after, "after", "", "continue behind this key, in the order of --sort")
+	a.g.AtRevFlag(c, &f.atRev)
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// listOrder compares two keys of a listing.
+type listOrder func(x, y *wirepb.ListItem) int
+
+func byKey(x, y *wirepb.ListItem) int { return cmp.Compare(x.Key, y.Key) }
+
+func isPattern(arg string) bool { return strings.Contains(arg, "*") }
+
+// list reads as many pages as the flags need.
+func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
+	by := map[string]listOrder{
+		"key":   byKey,
+		"rev":   func(x, y *wirepb.ListItem) int { return cmp.Or(cmp.Compare(y.Rev, x.Rev), byKey(x, y)) },
+		"bytes": func(x, y *wirepb.ListItem) int { return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), byKey(x, y)) },
+	}[f.sort]
+	if by == nil {
+		return exitcode.Usagef("--sort rev", "--sort %q is none of key, rev, bytes", f.sort)
+	}
+	if f.limit == 0 {
+		return exitcode.Usagef("--limit 200", "--limit must be above zero")
+	}
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	var items []*wirepb.ListItem
+	var rev uint64
+	for _, pattern := range patterns {
+		more, at, err := a.listPages(ctx, b, pattern, f, by)
+		if err != nil {
+			return err
+		}
+		items, rev = append(items, more...), cmp.Or(rev, at)
+	}
+	slices.SortFunc(items, byKey)
+	items = slices.CompactFunc(items, func(x, y *wirepb.ListItem) bool { return x.Key == y.Key })
+	slices.SortFunc(items, by)
+	defer a.console.SayRev(rev)
+	next := ""
+	if len(items) > int(f.limit) {
+		items = items[:f.limit]
+		next = items[f.limit-1].GetKey()
+	}
+	empty := a.console.WithGlobalFlags("no keys yet: raftboard append facts/hello '\"world\"'")
+	if patterns[0] != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.g.Execution != "" {
+		empty = "no such keys"
+	}
+	view := render.View{Table: &render.Table{Empty: empty,
+		Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "BYTES", "COUNT", "SUMMARY")}}
+	for _, it := range items {
+		view.Names = append(view.Names, it.GetKey())
+		count := ""
+		if it.GetCount() > 0 {
+			count = cli.Num(it.GetCount())
+		}
+		view.Table.Row(it.GetKey(), cli.Num(it.GetVersion()), cli.Num(it.GetRev()), render.Time(it.GetWallMs()), it.GetAuthor(),
+			cli.Num(it.GetBytes()), count, summaryOf(it))
+	}
+	view.SetList(jsonform.List(rev, items, next), "keys")
+	if next != "" {
+		a.console.Warn("more keys: --after %s, or a larger --limit", next)
+	}
+	return a.console.Out.Print(view)
+}
+
+// summaryOf is what the writer says of a key in a line, behind what is known to be wrong with it.
+func summaryOf(it *wirepb.ListItem) string {
+	switch {
+	case it.GetInvalidated():
+		return strings.TrimSpace("[invalidated] " + it.GetSummary())
+	case it.GetRestsOnUnknown():
+		return strings.TrimSpace("[" + jsonform.SourcesUnknown + "] " + it.GetSummary())
+	case it.GetRestsOnInvalidated():
+		return strings.TrimSpace("[rests on invalidated] " + it.GetSummary())
+	}
+	return it.GetSummary()
+}
+
+// listPages returns the first keys in the given order: more than the limit if there are more. A node
+// lists by key, so any other order has to look at every key, but it keeps only those that can be shown.
+func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f listFlags, by listOrder) (items []*wirepb.ListItem, rev uint64, err error) {
+	after, wanted, opts := f.after, int(f.limit)+1, a.remote.ReadingAt(f.atRev)
+	var cursor *wirepb.ListItem
+	if f.sort != "key" && after != "" {
+		answer, _, err := b.List(ctx, after, 1, "", opts)
+		if err != nil {
+			return nil, 0, cli.Refused(err)
+		}
+		if len(answer.GetItems()) == 0 {
+			return nil, 0, cli.Refusal(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("%s does not exist, so it has no place in the order of --sort %s", after, f.sort),
+				"give --after another key of the last page, or use a larger --limit instead")
+		}
+		cursor, after = answer.GetItems()[0], ""
+	}
+	for {
+		page := cli.ListPage
+		if f.sort == "key" && f.author == "" {
+			page = min(page, wanted-len(items))
+		}
+		answer, read, err := b.List(ctx, pattern, uint32(page), after, opts)
+		if err != nil {
+			return nil, 0, cli.Refused(err)
+		}
+		for _, it := range answer.GetItems() {
+			if (f.author == "" || it.GetAuthor() == f.author) && (cursor == nil || by(cursor, it) < 0) {
+				items = append(items, it)
+			}
+		}
+		after, rev = answer.GetNext(), cmp.Or(rev, read.Rev) // a wait from the first page's rev misses nothing
+		finished := after == "" || f.sort == "key" && len(items) >= wanted
+		if finished || len(items) >= 2*wanted {
+			slices.SortFunc(items, by)
+			items = items[:min(len(items), wanted)]
+		}
+		if finished {
+			return items, rev, nil
+		}
+	}
+}
+
+// follow prints versions of keys from a rev on, until interrupted.
+func (a *app) follow(ctx context.Context, b *client.Board, keys []string, from uint64, raw bool) error {
+	return a.watchLoop(ctx, b, watchFlags{values: true, from: cli.Num(from)}, keys, func(e *boardpb.Event,
+		entry *boardpb.Entry, _ bool) error {
+		if entry == nil {
+			return nil
+		}
+		if raw {
+			return a.console.Raw(entry.GetValue(), true)
+		}
+		return a.console.Out.Stream(render.From(jsonform.Entry(entry, true)), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
+			"AUTHOR", "VALUE"),
+			[]render.Cell{{Text: entry.GetKey()}, {Text: cli.Num(entry.GetVersion())}, {Text: cli.Num(entry.GetRev())},
+				{Text: render.Time(entry.GetWallMs())}, {Text: entry.GetAuthor()}, {Text: string(entry.GetValue())}})
+	})
+}

@@ -1,0 +1,83 @@
+package data
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) diffCommand() *cobra.Command {
+	q := &wirepb.DiffQuery{}
+	c := cli.Leaf(cli.Verb{Use: "diff [PATTERN]", Short: "Keys that came, went or changed between two revs",
+		Long: "Without --to-rev it compares with what is there now. What is no longer kept is refused as compacted, with the\n" +
+			"oldest rev that works. The table shows the start of each value, and -o json all of it.",
+		Examples: [2]string{`raftboard diff --from-rev 40`, `raftboard diff 'results/**' --from-rev 40 --to-rev 90 -o json`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			q.Pattern = cli.First(args)
+			if q.Limit == 0 {
+				return exitcode.Usagef("--limit 200", "--limit must be above zero")
+			}
+			return a.diff(ctx, q)
+		}})
+	c.Flags().Uint64Var(&q.FromRev, "from-rev", 0, "the earlier rev; 0 is before the first commit")
+	c.Flags().Uint64Var(&q.ToRev, "to-rev", 0, "the later rev; 0 is now")
+	c.Flags().Uint32Var(&q.Limit, "limit", 200, "at most this many keys")
+	c.Flags().StringVar(&q.After, "after", "", "continue behind this key; give --to-rev then")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// diff reads as many pages as the limit needs, all about the same two revs.
+func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	most := int(q.Limit)
+	view := render.View{Table: &render.Table{Empty: "nothing differs",
+		Columns: render.Cols("CHANGE", "KEY", "FROM", "TO", "REV", "TIME", "AUTHOR", "VALUE")}}
+	var items []*wirepb.DiffItem
+	for {
+		answer, _, err := b.Diff(ctx, q, a.remote.Reading())
+		if err != nil {
+			return cli.Refused(err)
+		}
+		for _, it := range answer.GetItems() {
+			items, view.Names = append(items, it), append(view.Names, it.GetKey())
+			after, from := it.GetAfter(), ""
+			if v := it.GetBefore().GetVersion(); v > 0 {
+				from = cli.Num(v)
+			}
+			view.Table.Row(jsonform.ChangeWord(it), it.GetKey(), from, cli.Num(after.GetVersion()), cli.Num(after.GetRev()),
+				render.Time(after.GetWallMs()), after.GetAuthor(), shortValue(after.GetValue()))
+		}
+		q.ToRev, q.After = answer.GetToRev(), answer.GetNext()
+		q.Limit = uint32(most - len(items))
+		if q.After == "" || q.Limit == 0 {
+			break
+		}
+	}
+	view.SetList(jsonform.Diff(q.FromRev, q.ToRev, items, q.After), "keys")
+	if q.After != "" {
+		a.console.Warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
+	}
+	defer a.mentionLeftOut(ctx, b, q.Pattern)
+	return a.console.Out.Print(view)
+}
+
+// shortValue keeps a value to one short line, in a pipe too.
+func shortValue(value []byte) string {
+	start := fmt.Sprintf("%.80s", value)
+	if len(start) < len(value) {
+		return fmt.Sprintf("%s… (%d bytes)", start, len(value))
+	}
+	return start
+}

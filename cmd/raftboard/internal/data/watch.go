@@ -1,0 +1,236 @@
+package data
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/platform"
+)
+
+// errEnough ends a stream that has shown what was asked for.
+var errEnough = errors.New("enough")
+
+type watchFlags struct {
+	from     string
+	kinds    []string
+	count    uint64
+	exec     string
+	to       string
+	values   bool
+	noFollow bool
+}
+
+func (a *app) watchCommand() *cobra.Command {
+	var f watchFlags
+	c := cli.Leaf(cli.Verb{Use: "watch [PATTERN…]", Short: "Tail the feed: every change, in order, without gaps, across failovers",
+		Long: "--exec runs CMD by sh -c once for each event, with the event as JSON on its standard input.\n" +
+			"The table leaves out read receipts; --kinds read shows who read whose writes.",
+		Examples: [2]string{`raftboard watch 'claims/*' --from 18390`,
+			`raftboard watch --kinds complete,fail --exec 'jq -r .key'`},
+		Args: cobra.ArbitraryArgs,
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			patterns := args
+			if len(args) == 0 {
+				patterns = []string{"**"}
+			}
+			shown, lastRev := uint64(0), uint64(0)
+			err := a.watchLoop(ctx, b, f, patterns, func(e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
+				if jsonform.IsReceipt(e) && len(f.kinds) == 0 && f.exec == "" && !a.console.Out.Machine() {
+					return nil
+				}
+				if f.count > 0 && shown == f.count { // a poll looks one event ahead, to say where to continue
+					switch {
+					case e == nil:
+						a.console.Warn("the snapshot has more entries: a larger --count shows them")
+					case e.Rev == lastRev:
+						a.console.Warn("--count ended inside one rev; with a larger one, continue with --from %d", e.Rev)
+					default:
+						a.console.Warn("continue with --from %d", e.Rev)
+					}
+					return errEnough
+				}
+				lastRev = e.GetRev()
+				if err := a.watched(ctx, f, e, entry, gone); err != nil {
+					return err
+				}
+				if shown++; shown == f.count && !f.noFollow {
+					return errEnough
+				}
+				return nil
+			})
+			if errors.Is(err, errEnough) {
+				return nil
+			}
+			return a.remote.WithinKeys(ctx, "watch", args, err)
+		})})
+	c.Flags().StringVar(&f.from, "from", "now", "REV, now, or snapshot (what is there, then what changes)")
+	c.Flags().StringSliceVar(&f.kinds, "kinds", nil, "only these kinds: set,claim,complete,…")
+	c.Flags().Uint64Var(&f.count, "count", 0, "end after this many")
+	c.Flags().BoolVar(&f.noFollow, "no-follow", false, "print what has happened since --from and exit; stderr names the next --from")
+	c.Flags().StringVar(&f.exec, "exec", "", "run this for each event")
+	c.Flags().StringVar(&f.to, "to", "", "only events addressed to this role or principal")
+	a.g.ExecutionFlag(c)
+	c.Flags().BoolVar(&f.values, "values", false, "with the value each event speaks of")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// options turns the flags into those of the client.
+func (f *watchFlags) options(patterns []string) (client.WatchOptions, error) {
+	o := client.WatchOptions{Patterns: patterns, IncludeValues: f.values, NoFollow: f.noFollow, To: f.to}
+	switch f.from {
+	case "now":
+	case "snapshot":
+		o.Snapshot = true
+	default:
+		rev, err := strconv.ParseUint(f.from, 10, 64)
+		if err != nil || rev == 0 {
+			return o, exitcode.Usagef("--from 1", "--from %q is neither a rev nor now nor snapshot", f.from)
+		}
+		o.FromRev = rev
+	}
+	for _, kind := range f.kinds {
+		n, known := jsonform.ParseKind(kind)
+		if !known {
+			return o, exitcode.Usagef("--kinds set,append,claim,complete", "%q is no kind of event", kind)
+		}
+		o.Kinds = append(o.Kinds, n)
+	}
+	return o, nil
+}
+
+// watchLoop hands every event, and every entry of a snapshot (with a nil event), to show.
+func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patterns []string,
+	show func(*boardpb.Event, *boardpb.Entry, bool) error) error {
+	opts, err := f.options(patterns)
+	if err != nil {
+		return err
+	}
+	opts.Execution = a.g.Execution
+	opts.OnState = func(s client.State) {
+		if s.Err != nil && ctx.Err() == nil {
+			a.console.Warn("%s %s: %v", s.Kind, s.Endpoint, s.Err)
+		}
+	}
+	w, err := b.Watch(ctx, opts)
+	if err != nil {
+		return cli.Refused(err)
+	}
+	defer w.Close()
+	for _, pattern := range w.Unmatched() {
+		a.console.Warn("warning: no namespace of the board can match %s", pattern)
+	}
+	for begun, reached := false, uint64(0); ; {
+		m, err := w.Next(ctx)
+		if err == io.EOF {
+			a.console.Warn("continue with --from %d", reached+1)
+			return nil
+		}
+		if err != nil {
+			return cli.Refused(err)
+		}
+		switch m.Kind {
+		case client.MessageEvent, client.MessageEntry:
+			err = show(m.Event, m.Entry, m.ValueGone)
+		case client.MessageBookmark:
+			reached = m.Rev
+		case client.MessageSnapshotBegin:
+			if begun {
+				a.console.Warn("-- the snapshot broke off and starts again --")
+			}
+			begun = true
+		case client.MessageSnapshotEnd:
+			a.console.Warn("-- snapshot of rev %d ends here --", m.Rev)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// watched prints one event, or runs the command of --exec for it.
+func (a *app) watched(ctx context.Context, f watchFlags, e *boardpb.Event, entry *boardpb.Entry, gone bool) error {
+	o := render.From(jsonform.Watched(e, entry, f.values, gone))
+	if e == nil {
+		e = &boardpb.Event{Rev: entry.GetRev(), WallMs: entry.GetWallMs(), Key: entry.GetKey(), Author: entry.GetAuthor(),
+			Version: entry.GetVersion()}
+	}
+	if f.exec != "" {
+		return execEvent(ctx, f.exec, o)
+	}
+	kind := "snapshot"
+	if e.GetKind() != boardpb.Kind_KIND_UNSPECIFIED {
+		kind = jsonform.KindWord(e.GetKind())
+	}
+	row := []render.Cell{{Text: fmt.Sprintf("%-5d", e.GetRev())}, {Text: render.Time(e.GetWallMs())},
+		{Text: fmt.Sprintf("%-13s", kind)},
+		{Text: fmt.Sprintf("%-20s", e.GetKey())}, {Text: fmt.Sprintf("%-10s", e.GetAuthor())}, {Text: eventDetail(e)}}
+	if f.values && entry != nil {
+		row = append(row, render.Cell{Text: string(entry.GetValue())})
+	}
+	return a.console.Out.Stream(o, e.GetKey(), render.Cols("REV", "TIME", "KIND", "KEY", "AUTHOR", "DETAIL", "VALUE")[:len(row)], row)
+}
+
+// eventDetail says what else there is to know, in a few words.
+func eventDetail(e *boardpb.Event) string {
+	var parts []string
+	add := func(format string, n uint64) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf(format, n))
+		}
+	}
+	add("version %d", e.GetVersion())
+	add("generation %d", e.GetGeneration())
+	add("before %d", e.GetPriorGeneration())
+	switch {
+	case e.GetHolder() == "":
+	case jsonform.IsReceipt(e):
+		parts = append(parts, e.GetHolder())
+	case e.GetKind() == boardpb.Kind_KIND_READ:
+		parts = append(parts, "written by "+e.GetHolder())
+	default:
+		parts = append(parts, "holder "+e.GetHolder())
+	}
+	if e.GetCause() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
+		parts = append(parts, exitcode.EnumWord(e.GetCause().String(), "ENDED_BY_"))
+	}
+	if e.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
+		parts = append(parts, exitcode.EnumWord(e.GetCode().String(), "CODE_"))
+	}
+	if e.GetReason() != "" {
+		parts = append(parts, e.GetReason())
+	}
+	if e.GetNested() {
+		parts = append(parts, "nested loop")
+	}
+	if e.GetTo() != "" {
+		parts = append(parts, "to "+e.GetTo())
+	}
+	return strings.Join(parts, ", ")
+}
+
+// execEvent runs the command of --exec; its failure ends the watch.
+func execEvent(ctx context.Context, line string, o render.Object) error {
+	cmd := platform.Shell(ctx, line)
+	cmd.Stdin = bytes.NewReader(append(render.AppendJSON(nil, o, true), '\n'))
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	if err := cmd.Run(); err != nil {
+		return &exitcode.Error{Status: exitcode.Other, Msg: fmt.Sprintf("--exec failed at rev %v: %v", o.Get("rev"), err),
+			Hint: fmt.Sprintf("continue with --from %v", o.Get("rev"))}
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package phases
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) phaseDetectCommand() *cobra.Command {
+	var read uint64
+	var keys []string
+	c := cli.Leaf(cli.Verb{Use: "detect PHASE", Short: "What a write that was made from a version would meet",
+		Long:     "It is advice: the write looks again. It suggests write, merge, or escalate.",
+		Examples: [2]string{`raftboard phase detect research --read 3`, `raftboard phase detect research --read 3 --keys summary,sources -o json`},
+		Args:     cobra.ExactArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			d, at, err := b.DetectConflict(ctx, args[0], read, keys, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			text := args[0] + " is at version " + cli.Num(d.GetVersionCurrent())
+			if d.GetModifiedBy() != "" {
+				text += " by " + d.GetModifiedBy()
+			}
+			switch {
+			case d.GetNotReady():
+				text = args[0] + " is another's, and not completed"
+			case d.GetConflict():
+				text += ": others changed " + strings.Join(d.GetOverlap(), ", ") + "; " + d.GetSuggested()
+			case len(d.GetTheirs()) > 0:
+				text += ": others changed other keys; merge"
+			default:
+				text += ": nobody changed it since; write"
+			}
+			return a.console.Out.Print(render.View{Text: text, Names: []string{d.GetSuggested()}, Object: render.From(jsonform.Detected(at.Rev, args[0], d))})
+		})})
+	c.Flags().Uint64Var(&read, "read", 0, "the version you read")
+	c.Flags().StringSliceVar(&keys, "keys", nil, "the keys you would change (default: any)")
+	return c
+}
+
+func (a *app) phaseResolveCommand() *cobra.Command {
+	var value cli.ValueFlags
+	var read uint64
+	var strategy string
+	var c *cobra.Command
+	op := &boardpb.PhaseResolve{}
+	c = cli.Leaf(cli.Verb{Use: "resolve PHASE [LOCAL]", Short: "Say what becomes of data that met a conflict",
+		Long: "LOCAL is what you have, a JSON object; - is standard input, @FILE a file. --strategy merge lays it over the current data if no\n" +
+			"key is in both, local puts it in its place, remote keeps and shows what is there, escalate leaves it to a supervisor:\n" +
+			"until it is decided only a supervisor changes the keys that overlap. --seen is the version that the conflict named.",
+		Examples: [2]string{`raftboard phase resolve research '{"summary":"mine"}' --read 3 --seen 4 --strategy escalate`,
+			`raftboard phase resolve research @mine.json --read 3 --seen 4 --strategy local`},
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			local, err := []byte("{}"), error(nil)
+			if len(args) == 2 || strategy != "remote" { // remote has no use for it
+				local, err = value.Read(a.console.In, args[1:])
+			}
+			if err != nil {
+				return err
+			}
+			chosen, known := jsonform.ParseStrategy(strategy)
+			if !known {
+				return exitcode.Usagef("--strategy escalate", "--strategy %q is none of merge, local, remote, escalate", strategy)
+			}
+			if c.Flags().Changed("read") {
+				op.VersionRead = &read
+			}
+			op.Phase, op.Local, op.Strategy = args[0], local, chosen
+			err = a.phase(ctx, "resolved "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseResolve{PhaseResolve: op}})
+			var told *exitcode.Refused
+			if errors.As(err, &told) && told.Result.GetOutcome() == boardpb.Outcome_OUTCOME_ESCALATED && strategy == "escalate" {
+				return a.console.PrintResult(told.Result, "escalated "+args[0]+" as "+told.Result.GetField()+": a supervisor decides about "+
+					strings.Join(told.Result.GetOverlap(), ", "))
+			}
+			return err
+		}})
+	value.DeclareFile(c.Flags())
+	c.Flags().Uint64Var(&read, "read", 0, "the version that LOCAL was made from")
+	c.Flags().Uint64Var(&op.VersionSeen, "seen", 0, "the version that the conflict named")
+	c.Flags().Uint64Var(&op.Generation, "gen", 0, "generation of your lock")
+	c.Flags().StringVar(&strategy, "strategy", "", "merge, local, remote or escalate")
+	return c
+}
+
+func (a *app) phaseConflictsCommand() *cobra.Command {
+	q := &wirepb.ConflictsQuery{}
+	var atRev uint64
+	c := cli.Leaf(cli.Verb{Use: "conflicts [PHASE]", Short: "Conflicts that wait for a supervisor",
+		Examples: [2]string{`raftboard phase conflicts`, `raftboard phase conflicts research --decided -o json`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			q.Phase = cli.First(args)
+			view := render.View{Table: &render.Table{Empty: "no conflict waits for a supervisor",
+				Columns: render.Cols("CONFLICT", "PHASE", "SINCE", "RAISED BY", "KEYS", "DECIDED", "+LOCAL", "+CURRENT")}}
+			got, at, err := b.PhaseConflicts(ctx, q, a.remote.ReadingAt(atRev))
+			if err != nil {
+				return cli.Refused(err)
+			}
+			for _, one := range got.GetConflicts() {
+				view.Names = append(view.Names, one.GetId())
+				decided := ""
+				if one.GetResolution() != "" {
+					decided = one.GetResolution() + " by " + one.GetResolvedBy()
+				}
+				view.Table.Row(one.GetId(), one.GetPhase(), render.Time(one.GetWallMs()), one.GetRaisedBy(), strings.Join(one.GetOverlap(), " "),
+					decided, string(one.GetLocal()), string(one.GetCurrent()))
+			}
+			view.SetList(jsonform.Conflicts(at.Rev, got), "conflicts")
+			a.warnForgottenConflicts(got)
+			if got.GetNext() != "" {
+				a.console.Warn("more conflicts: --after %s, or a larger --limit", got.GetNext())
+			}
+			return a.console.Out.Print(view)
+		})})
+	a.g.AtRevFlag(c, &atRev)
+	c.Flags().BoolVar(&q.Decided, "decided", false, "the decided ones too")
+	c.Flags().StringVar(&q.After, "after", "", "continue behind this conflict")
+	c.Flags().Uint32Var(&q.Limit, "limit", 50, "at most this many, at most 200")
+	return c
+}
+
+func (a *app) phaseSettleCommand() *cobra.Command {
+	var value cli.ValueFlags
+	op := &boardpb.PhaseSettle{}
+	c := cli.Leaf(cli.Verb{Use: "settle CONFLICT [DATA]", Short: "Decide a conflict of a phase (supervisor)",
+		Long:     "DATA, a JSON object, is laid over the phase's data; --keep leaves it as it is.",
+		Examples: [2]string{`raftboard phase settle c-14 '{"summary":"both"}'`, `raftboard phase settle c-14 --keep`},
+		Args:     cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			given := len(args) == 2 || value.File != ""
+			if op.KeepCurrent == given {
+				return exitcode.Usagef("raftboard phase settle "+nextstep.Quote(args[0])+" --keep", "give either DATA or --keep")
+			}
+			if given {
+				data, err := value.Read(a.console.In, args[1:])
+				if err != nil {
+					return err
+				}
+				op.Data = data
+			}
+			op.Conflict = args[0]
+			return a.phase(ctx, "settled "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseSettle{PhaseSettle: op}})
+		}})
+	c.Flags().BoolVar(&op.KeepCurrent, "keep", false, "leave the data as it is")
+	value.DeclareFile(c.Flags())
+	return c
+}
+
+func (a *app) warnForgottenConflicts(got *wirepb.ConflictsAnswer) {
+	if rev := got.GetForgottenRev(); rev > 0 {
+		a.console.Suggest("conflicts that were decided up to rev %d are no longer all kept; raftboard phase audit shows who decided them", rev)
+	}
+}

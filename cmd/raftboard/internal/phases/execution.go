@@ -1,0 +1,68 @@
+package phases
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+)
+
+func (a *app) executionCommand() *cobra.Command {
+	return cli.Noun("execution", "Executions of a team's work on one board", a.executionBeginCommand(), a.executionListCommand())
+}
+
+func (a *app) executionBeginCommand() *cobra.Command {
+	op := &boardpb.ExecutionBegin{}
+	c := cli.Leaf(cli.Verb{Use: "begin ID", Short: "Begin an execution: what is written from now on stores its id (orchestrator)",
+		Long: "Keys stay. Phases go on, or with --fresh-phases start anew: pending, without data and owner, their locks ended. What each\n" +
+			"execution wrote is read with --execution ID of get, history, list, dump, watch and phase list, its phases of then too.\n" +
+			"A read that needs history which the board no longer keeps is refused as compacted.",
+		Examples: [2]string{`raftboard execution begin 2026-12-01 --fresh-phases`, `raftboard execution begin retry-2`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			op.Id = args[0]
+			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_ExecutionBegin{ExecutionBegin: op}})
+			if err != nil {
+				return err
+			}
+			return a.console.PrintResult(r, "execution "+args[0]+" runs  rev "+cli.Num(r.GetRev()))
+		}})
+	c.Flags().BoolVar(&op.FreshPhases, "fresh-phases", false, "phases start anew")
+	return c
+}
+
+func (a *app) executionListCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the executions that were begun, the newest last",
+		Examples: [2]string{`raftboard execution list`, `raftboard list --execution "$(raftboard execution list -o name | tail -1)"`},
+		Args:     cobra.NoArgs,
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
+			rows, at, err := b.Executions(ctx, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			view := render.View{Table: &render.Table{Empty: "no execution was begun",
+				Columns: render.Cols("EXECUTION", "BEGAN", "REV", "BY", "PHASES")}}
+			for _, v := range rows {
+				phases := "go on"
+				if v.GetFreshPhases() {
+					phases = "fresh"
+				}
+				view.Names = append(view.Names, v.GetId())
+				view.Table.Row(v.GetId(), render.Time(v.GetWallMs()), cli.Num(v.GetRev()), v.GetAuthor(), phases)
+			}
+			about, err := a.remote.Describe(ctx)
+			if err != nil {
+				return err
+			}
+			view.SetList(jsonform.Executions(at.Rev, rows, about.GetHead().GetForgottenExecutionsRev()), "executions")
+			if rev := about.GetHead().GetForgottenExecutionsRev(); rev > 0 {
+				a.console.Warn("executions that began before rev %d are no longer listed; --execution ID still reads what is kept of them", rev)
+			}
+			return a.console.Out.Print(view)
+		})})
+}

@@ -1,0 +1,307 @@
+package phases
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/nextstep"
+	wirepb "raftboard/transport/pb"
+)
+
+type app struct {
+	g       *cli.Globals
+	console *cli.Console
+	remote  *cli.Remote
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
+	a := &app{g: g, console: console, remote: remote}
+	return []*cobra.Command{a.phaseCommand(), a.executionCommand()}
+}
+
+// phaseCommand groups the verbs of phases.
+func (a *app) phaseCommand() *cobra.Command {
+	return cli.Noun("phase", "Phases of a long piece of work: a lock, a version and what they depend on",
+		a.phaseDefineCommand(), a.phaseListCommand(), a.phaseReadCommand(), a.phaseLockCommand(),
+		a.phaseRenewCommand(), a.phaseUnlockCommand(), a.phaseWriteCommand(), a.phaseCompleteCommand(), a.phaseReopenCommand(),
+		a.phaseDetectCommand(), a.phaseResolveCommand(), a.phaseConflictsCommand(), a.phaseSettleCommand(),
+		a.phaseAuditCommand(), a.phaseExportCommand())
+}
+
+func (a *app) phaseDefineCommand() *cobra.Command {
+	var needs, expect []string
+	var name string
+	var strict bool
+	c := cli.Leaf(cli.Verb{Use: "define PHASE|@FILE", Short: "Make a phase, or change what is expected of it (orchestrator)",
+		Long: "@FILE defines all phases of a JSON or YAML document, and @- reads it from standard input. Other phases stay.\n" +
+			`  {"phases": {"research": {"name": "Find sources", "dependencies": [], "expected_data": {"sources": {"type": "array"}}}}}` + "\n" +
+			"raftboard phase export --definitions writes such a document.",
+		Examples: [2]string{`raftboard phase define research --expect sources:array,summary:string`,
+			`raftboard phase define analysis --needs research`},
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if file, isFile := strings.CutPrefix(args[0], "@"); isFile {
+				if name != "" || strict || len(needs)+len(expect) > 0 {
+					return exitcode.Usagef("put them into the document", "--name, --needs, --expect and --strict do not apply to @FILE")
+				}
+				return a.definePhases(ctx, file)
+			}
+			p := &boardpb.PhaseSpec{Id: args[0], Name: name, Dependencies: needs, Strict: strict}
+			for _, text := range expect {
+				key, kind, found := strings.Cut(text, ":")
+				if !found {
+					return exitcode.Usagef("--expect sources:array", "--expect %q names no type", text)
+				}
+				p.Expected = append(p.Expected, &boardpb.ExpectedKey{Key: key, Type: kind})
+			}
+			op := &boardpb.PhaseDefine{Phases: []*boardpb.PhaseSpec{p}}
+			return a.phase(ctx, "defined "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseDefine{PhaseDefine: op}})
+		}})
+	c.Flags().StringVar(&name, "name", "", "a label")
+	c.Flags().StringSliceVar(&needs, "needs", nil, "phases that must be completed before")
+	c.Flags().StringSliceVar(&expect, "expect", nil, "KEY:TYPE that its data must have to be completed")
+	c.Flags().BoolVar(&strict, "strict", false, "no other keys than the expected ones")
+	return c
+}
+
+// phase sends a command on phases and prints its answer.
+func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error {
+	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
+		return err
+	}
+	r, err := a.remote.Apply(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	text := did
+	if r.GetVersion() > 0 {
+		text += "  version " + cli.Num(r.GetVersion())
+	}
+	if r.GetGeneration() > 0 {
+		text += "  generation " + cli.Num(r.GetGeneration())
+	}
+	if r.GetMerged() {
+		text += "  merged with " + strings.Join(r.GetTheirs(), ", ")
+	}
+	if len(r.GetValue()) > 0 {
+		text += "\n" + string(r.GetValue())
+	}
+	return a.console.PrintResult(r, text)
+}
+
+// phaseInLoop is phase for what belongs to a loop.
+func (a *app) phaseInLoop(ctx context.Context, did string, cmd *boardpb.Command) error {
+	if a.g.Loop == "" {
+		return exitcode.Usagef("raftboard loop open", "the lock of a phase belongs to a loop: name it with --loop or RAFTBOARD_LOOP")
+	}
+	return a.phase(ctx, did, cmd)
+}
+
+func (a *app) phaseLockCommand() *cobra.Command {
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "lock PHASE", Short: "Take the lock of a phase, and become its owner",
+		Long:     "Held by another, or waiting for other phases: exit 4. The lock belongs to --loop.",
+		Examples: [2]string{`raftboard phase lock research --loop $LOOP`, `raftboard phase lock research --loop $LOOP --ttl 10m`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.PhaseLock{Phase: args[0], DurationMs: cli.GivenMs(c.Flags(), "ttl")}
+			return a.phaseInLoop(ctx, "locked "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseLock{PhaseLock: op}})
+		}})
+	c.Flags().Duration("ttl", 0, "duration of the lock (default: 30m)")
+	return c
+}
+
+func (a *app) phaseRenewCommand() *cobra.Command {
+	var gen uint64
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "renew PHASE", Short: "Renew the lock of a phase",
+		Examples: [2]string{`raftboard phase renew research --loop $LOOP --gen 1`, `raftboard phase renew research --loop $LOOP --gen 1 --ttl 1h`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.PhaseRenew{Phase: args[0], Generation: gen, DurationMs: cli.GivenMs(c.Flags(), "ttl")}
+			return a.phaseInLoop(ctx, "renewed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseRenew{PhaseRenew: op}})
+		}})
+	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock (default: that of --loop)")
+	c.Flags().Duration("ttl", 0, "renew for this long (default: the lock's own duration)")
+	return c
+}
+
+func (a *app) phaseUnlockCommand() *cobra.Command {
+	var gen uint64
+	c := cli.Leaf(cli.Verb{Use: "unlock PHASE", Short: "Give the lock of a phase back",
+		Examples: [2]string{`raftboard phase unlock research --loop $LOOP --gen 1`, `raftboard phase unlock research --gen 1 -o json`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.PhaseUnlock{Phase: args[0], Generation: gen}
+			return a.phaseInLoop(ctx, "unlocked "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseUnlock{PhaseUnlock: op}})
+		}})
+	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock (default: that of --loop)")
+	return c
+}
+
+func (a *app) phaseWriteCommand() *cobra.Command {
+	var value cli.ValueFlags
+	var inputs []string
+	var c *cobra.Command
+	op := &boardpb.PhaseWrite{}
+	var read uint64
+	c = cli.Leaf(cli.Verb{Use: "write PHASE PATCH", Short: "Change top-level keys of a phase's data",
+		Long: "PATCH is a JSON object, - for standard input, or @FILE. What others wrote since --read to other keys stays; if they\n" +
+			"changed a key of the patch, nothing is written: exit 4. Without --gen the lock is taken for this one write.",
+		Examples: [2]string{`raftboard phase write research '{"summary":"s"}' --read 0`,
+			`raftboard phase write research @data.json --read 4 --complete`},
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) error {
+			if len(args) == 1 && value.File == "" && len(op.DeleteKeys) > 0 {
+				args = append(args, "{}") // to delete keys is enough of a change
+			}
+			patch, err := value.Read(a.console.In, args[1:])
+			if err != nil {
+				return err
+			}
+			if c.Flags().Changed("read") {
+				op.VersionRead = &read
+			}
+			op.Phase, op.Patch = args[0], patch
+			if op.Inputs, err = phaseInputs(inputs); err != nil {
+				return err
+			}
+			return a.phase(ctx, "wrote "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseWrite{PhaseWrite: op}})
+		}})
+	value.DeclareFile(c.Flags())
+	c.Flags().Uint64Var(&read, "read", 0, "the version you read; 0 is a phase without data")
+	c.Flags().Uint64Var(&op.Generation, "gen", 0, "generation of your lock")
+	c.Flags().BoolVar(&op.Replace, "replace", false, "the patch is all the data there is")
+	c.Flags().BoolVar(&op.Complete, "complete", false, "complete the phase in the same commit")
+	c.Flags().StringSliceVar(&op.DeleteKeys, "delete", nil, "keys to delete")
+	c.Flags().StringSliceVar(&inputs, "input", nil, "PHASE@VERSION that you read since")
+	return c
+}
+
+func phaseInputs(texts []string) (inputs []*boardpb.PhaseInput, err error) {
+	for _, text := range texts {
+		id, version, _ := strings.Cut(text, "@")
+		n, err := strconv.ParseUint(version, 10, 64)
+		if err != nil {
+			return nil, exitcode.Usagef("--input research@3", "--input %q is no PHASE@VERSION", text)
+		}
+		inputs = append(inputs, &boardpb.PhaseInput{Phase: id, Version: n})
+	}
+	return inputs, nil
+}
+
+func (a *app) phaseCompleteCommand() *cobra.Command {
+	var gen uint64
+	var inputs []string
+	c := cli.Leaf(cli.Verb{Use: "complete PHASE", Short: "Complete a phase (its owner)",
+		Examples: [2]string{`raftboard phase complete research`, `raftboard phase complete analysis --gen 1 --loop $LOOP --input research@3`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			list, err := phaseInputs(inputs)
+			if err != nil {
+				return err
+			}
+			op := &boardpb.PhaseComplete{Phase: args[0], Generation: gen, Inputs: list}
+			return a.phase(ctx, "completed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseComplete{PhaseComplete: op}})
+		}})
+	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock")
+	c.Flags().StringSliceVar(&inputs, "input", nil, "PHASE@VERSION that you read since")
+	return c
+}
+
+func (a *app) phaseReopenCommand() *cobra.Command {
+	return cli.Leaf(cli.Verb{Use: "reopen PHASE", Short: "Take a completed phase up again (supervisor, or its owner)",
+		Long:     "What was built from it is stale until it is built from the newer version.",
+		Examples: [2]string{`raftboard phase reopen research`, `raftboard phase reopen research --as supervisor`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.PhaseReopen{Phase: args[0]}
+			return a.phase(ctx, "reopened "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseReopen{PhaseReopen: op}})
+		}})
+}
+
+func (a *app) phaseReadCommand() *cobra.Command {
+	var wait time.Duration
+	var atRev uint64
+	var raw bool
+	c := cli.Leaf(cli.Verb{Use: "read PHASE", Short: "Show a phase and its data",
+		Long:     "Before it is completed only its owner, who holds its lock, orchestrators and supervisors see the data; others: exit 4.",
+		Examples: [2]string{`raftboard phase read research --at-rev 41 -o json`, `raftboard phase read research --wait 30s --raw | jq .summary`},
+		Args:     cobra.ExactArgs(1),
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			got, read, err := b.Phase(ctx, args[0], wait, a.remote.ReadingAt(atRev))
+			if err != nil {
+				return cli.Refused(err)
+			}
+			if got.GetNotReady() {
+				return cli.RefusedByNode(nextstep.HiddenPhase(got.GetPhase()))
+			}
+			defer a.console.SayRev(read.Rev)
+			if raw {
+				return a.console.Raw(got.GetData().GetData(), false)
+			}
+			o := render.From(jsonform.Phase(read.Rev, got))
+			text := fmt.Sprintf("%s  %s  version %d", args[0], jsonform.PhaseStatus(got.GetPhase()), got.GetPhase().GetVersion())
+			if d := got.GetData(); d != nil {
+				text += "\n" + cli.OneLine(d.GetData())
+			}
+			return a.console.Out.Print(render.View{Object: o, Names: args, Text: text})
+		})})
+	c.Flags().DurationVar(&wait, "wait", 0, "wait so long for its completion; at most 60s")
+	c.Flags().BoolVar(&raw, "raw", false, "the data alone, byte for byte")
+	a.g.AtRevFlag(c, &atRev)
+	return c
+}
+
+func (a *app) phaseListCommand() *cobra.Command {
+	var atRev uint64
+	c := cli.Leaf(cli.Verb{Use: "list", Short: "List the phases of a board",
+		Examples: [2]string{`raftboard phase list`, `raftboard phase list --at-rev 41 -o json`},
+		Args:     cobra.NoArgs,
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
+			view := render.View{Table: &render.Table{Empty: "no phases",
+				Columns: render.Cols("PHASE", "STATUS", "VERSION", "OWNER", "LOCKED BY", "NEEDS", "NOTE")}}
+			rev := uint64(0)
+			var rows []*wirepb.PhaseAnswer
+			for after := ""; ; {
+				got, read, err := b.Phases(ctx, after, 0, a.remote.ReadingAt(atRev))
+				if err != nil {
+					return cli.Refused(err)
+				}
+				rev = read.Rev
+				for _, row := range got.GetPhases() {
+					p, note := row.GetPhase(), ""
+					if p.GetStaleInputs() {
+						note = "stale inputs"
+					}
+					if p.GetEscalated() {
+						note = strings.TrimPrefix(note+", a conflict waits for a supervisor", ", ")
+					}
+					rows = append(rows, row)
+					view.Names = append(view.Names, p.GetId())
+					view.Table.Row(p.GetId(), jsonform.PhaseStatus(p), cli.Num(p.GetVersion()), p.GetOwner(), row.GetLockedBy(),
+						strings.Join(p.GetDependencies(), " "), note)
+				}
+				if after = got.GetNext(); after == "" {
+					break
+				}
+			}
+			defer a.console.SayRev(rev)
+			view.SetList(jsonform.Phases(rev, rows), "phases")
+			return a.console.Out.Print(view)
+		})})
+	a.g.AtRevFlag(c, &atRev)
+	return c
+}

@@ -1,0 +1,53 @@
+package sdnotify
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"time"
+)
+
+// Notifier speaks systemd's protocol: datagrams of NAME=VALUE lines to the socket in NOTIFY_SOCKET.
+type Notifier struct{ conn net.Conn }
+
+// New gives a silent one where systemd does not listen.
+func New() *Notifier {
+	path := os.Getenv("NOTIFY_SOCKET")
+	if path == "" {
+		return &Notifier{}
+	}
+	if strings.HasPrefix(path, "@") {
+		path = "\x00" + path[1:] // an abstract socket
+	}
+	conn, err := net.Dial("unixgram", path)
+	if err != nil {
+		return &Notifier{} // not being supervised is no reason not to serve
+	}
+	return &Notifier{conn: conn}
+}
+
+func (n *Notifier) Say(lines ...string) {
+	if n.conn != nil {
+		_, _ = n.conn.Write([]byte(strings.Join(lines, "\n")))
+	}
+}
+
+const startExtension = time.Minute
+
+// ExtendStart keeps systemd waiting until started is called. A large state can take longer to load than any
+// TimeoutStartSec, and a node that is killed for it only begins again.
+func (n *Notifier) ExtendStart() (started func()) {
+	done := make(chan struct{})
+	go func() {
+		for {
+			n.Say(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", startExtension.Microseconds()))
+			select {
+			case <-done:
+				return
+			case <-time.After(startExtension / 4):
+			}
+		}
+	}()
+	return func() { done <- struct{}{} }
+}

@@ -1,0 +1,127 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/transport"
+)
+
+func (a *app) devCommand() *cobra.Command {
+	cfg := transport.DefaultConfig()
+	cfg.AdminAddr, cfg.RaftAddr = "", "127.0.0.1:0"
+	var level string
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "dev", Short: "Run one node for trying things out: no auth, loopback, data deleted on exit",
+		Examples: [2]string{`raftboard dev`, `raftboard dev --data-dir ./board --grpc-addr 127.0.0.1:9970`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if cfg.HTTPAddr == "" && !c.Flags().Changed("http-addr") {
+				cfg.HTTPAddr = a.devHTTPAddr(cfg)
+			}
+			return a.dev(ctx, cfg, level)
+		}})
+	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients connect")
+	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
+	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data there")
+	c.Flags().StringVar(&level, "log-level", "error", "trace, debug, info, warn, error")
+	c.Flags().BoolVar(&cfg.RolesByName, "roles", false, rolesUsage)
+	declareHTTP(c.Flags(), &cfg, "by default "+defaultHTTPAddr+", or a free port with another --grpc-addr")
+	declareMaxFeatureLevel(c.Flags(), &cfg)
+	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level")
+	return c
+}
+
+func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error {
+	cfg.Name, cfg.Auth, cfg.BootstrapExpect, cfg.Version, cfg.ClusterName = "dev", transport.AuthOff, 1, a.version, "dev"
+	logger, err := a.logger(level, "auto")
+	if err != nil {
+		return err
+	}
+	cfg.Logger = logger
+	if err := devPort(cfg.GRPCAddr); err != nil {
+		return err
+	}
+	fate := "data is kept in " + cfg.DataDir
+	if cfg.DataDir == "" {
+		dir, err := os.MkdirTemp("", "raftboard-dev-")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = os.RemoveAll(dir) }()
+		cfg.DataDir, fate = dir, "data is deleted on exit (--data-dir keeps it)"
+	}
+	return a.serve(ctx, cfg, func(s *transport.Server) {
+		a.console.Warn("raftboard dev · one node · no auth · %s · not for production", fate)
+		if cfg.RolesByName {
+			a.console.Warn("Roles go by name: orchestrator, supervisor-2 or operator-1 has that role, and everybody else is a worker.")
+		} else {
+			a.console.Warn("Everybody has every role. To try the rules, call with --as scout:worker, or start with --roles.")
+		}
+		if err := AwaitReady(ctx, s); err != nil {
+			return // a signal, or the node failed: serve says which
+		}
+		if s.HTTPAddr() != "" {
+			a.console.Warn("The dashboard is at %s", dashboardURL(cfg, s.HTTPAddr()))
+			a.console.Warn("HTTP is at http://%[1]s, MCP at http://%[1]s/mcp", s.HTTPAddr())
+		}
+		endpoint := ""
+		if s.GRPCAddr() != "127.0.0.1:8970" {
+			endpoint = "export RAFTBOARD_ENDPOINTS=" + s.GRPCAddr() + "; "
+		}
+		if s.HTTPAddr() != "" && s.HTTPAddr() != defaultHTTPAddr {
+			a.console.Warn("For Python: export RAFTBOARD_URL=http://%s", s.HTTPAddr())
+		}
+		a.console.Warn("gRPC %s is ready. Try: %sraftboard append facts/hello '\"world\"'; raftboard list; raftboard watch",
+			s.GRPCAddr(), endpoint)
+	})
+}
+
+const rolesUsage = "a name such as supervisor-2 has that role, and everybody else is a worker"
+
+const defaultHTTPAddr = "127.0.0.1:8972"
+
+// devHTTPAddr gives the default port only to the node on the default gRPC port. Several nodes can then
+// run on one machine, and clients that name no address all reach the same one.
+func (a *app) devHTTPAddr(cfg transport.Config) string {
+	if strings.HasSuffix(cfg.GRPCAddr, ":8970") && devPort(cfg.GRPCAddr) == nil {
+		if !strings.HasSuffix(cfg.AdminAddr, ":8972") && devPort(defaultHTTPAddr) == nil {
+			return defaultHTTPAddr
+		}
+		a.console.Warn("warning: %s is in use, so HTTP gets a free port; --http-addr chooses one", defaultHTTPAddr)
+	}
+	return "127.0.0.1:0"
+}
+
+// devPort says early and in one line that the address is taken.
+func devPort(addr string) error {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return exitcode.Usagef("raftboard dev --grpc-addr 127.0.0.1:9970", "--grpc-addr: cannot listen on %s: %v", addr, err)
+	}
+	return l.Close()
+}
+
+// AwaitReady waits until the node leads itself; a fresh one needs a moment.
+func AwaitReady(ctx context.Context, s *transport.Server) error {
+	for deadline := time.Now().Add(30 * time.Second); ; {
+		err := s.Ready()
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("the node did not become ready: %w", err)
+		}
+		if err := cli.Pause(ctx, 10*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/node"
+)
+
+const memberProbeTimeout = time.Second
+
+type recoverFlags struct {
+	cli.ConfirmFlags
+	dir   string
+	force bool
+}
+
+func (a *app) recoverCommand() *cobra.Command {
+	var f recoverFlags
+	c := cli.Leaf(cli.Verb{Use: "recover", Short: "Found a new cluster on a stopped node's data, after the majority is lost for good",
+		Long: "Without --yes it shows what this node has. Of several survivors, choose the one with the highest term, and then the highest\n" +
+			"index. Recover only that one. Writes that never reached it are lost.\n" +
+			"Boards and tokens stay. Loops end, held items become free, and every board gets a new incarnation. The old data is kept\n" +
+			"in the data directory. Other nodes join with empty directories. All steps are in docs/lost-majority.md.",
+		Examples: [2]string{`raftboard recover --dry-run`, `raftboard recover --data-dir /var/lib/raftboard --yes`},
+		Args:     cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			survivor, err := node.OpenSurvivor(f.dir)
+			if err != nil {
+				return startError(err)
+			}
+			return errors.Join(a.recoverFrom(ctx, survivor, f), survivor.Close())
+		}})
+	c.Flags().StringVar(&f.dir, "data-dir", "/var/lib/raftboard", "of the node")
+	c.Flags().BoolVar(&f.force, "force", false, "go on although a majority of the members' addresses answer")
+	cli.FromEnv(c.Flags(), "data-dir")
+	f.Declare(c.Flags())
+	return c
+}
+
+func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags) error {
+	answering := answeringVoters(ctx, s)
+	view := survivorView(s, answering)
+	// A program gets one document, so it is printed after the recovery if there is one.
+	printLast := a.console.Out.Machine() && f.Yes && !f.DryRun
+	if !printLast {
+		if err := a.console.Out.Print(view); err != nil {
+			return err
+		}
+	}
+	for _, id := range s.Skipped {
+		a.console.Warn("warning: snapshot %s cannot be read, so this is the state of an older one and the log", id)
+	}
+	a.console.Warn("A recovery loses all that this node did not receive: writes, new tokens and revocations after %s.", render.Time(s.View().Cluster().WallMs))
+	if f.DryRun {
+		return nil
+	}
+	if len(answering) > 0 && len(answering)+1 > len(s.Voters)/2 && !f.force {
+		return &exitcode.Error{Status: exitcode.Usage,
+			Msg:  "the majority may not be lost: something answers at the address of " + strings.Join(answering, ", "),
+			Hint: "start this node again and see raftboard status; if those nodes have lost their data, stop them or add --force"}
+	}
+	if ok, err := a.console.Confirm(f.ConfirmFlags, "found a new cluster with "+s.Identity.NodeName+" as its only member"); !ok {
+		return err
+	}
+	if err := ctx.Err(); err != nil { // an interrupted probe has found nobody
+		return err
+	}
+	clusterID, keptIn, err := s.Recover()
+	if err != nil {
+		return endError(err)
+	}
+	a.console.Warn("Recovered as cluster %s. The old data is in %s.", clusterID, keptIn)
+	a.console.Warn("Start this node as usual. Then start the others with empty data directories, and restart your workers.")
+	if !printLast {
+		return nil
+	}
+	view.Object.AddSet("new_cluster_id", clusterID)
+	view.Object.AddSet("kept_in", keptIn)
+	return a.console.Out.Print(view)
+}
+
+// answeringVoters names the other voters whose address accepts a connection. That needs no certificate.
+func answeringVoters(ctx context.Context, s *node.Survivor) []string {
+	names := make([]string, len(s.Voters))
+	var probes sync.WaitGroup
+	for i, voter := range s.Voters {
+		if voter.Id == s.Identity.NodeID {
+			continue
+		}
+		probes.Go(func() {
+			dialer := net.Dialer{Timeout: memberProbeTimeout}
+			if conn, err := dialer.DialContext(ctx, "tcp", voter.GrpcAddr); err == nil {
+				names[i] = voter.Name
+				_ = conn.Close() // nothing was sent
+			}
+		})
+	}
+	probes.Wait()
+	slices.Sort(names)
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}
+
+func survivorView(s *node.Survivor, answering []string) render.View {
+	state, voters := s.View(), []string{}
+	for _, voter := range s.Voters {
+		voters = append(voters, voter.Name)
+	}
+	slices.Sort(voters)
+	lastEntry, credentials := render.Time(state.Cluster().WallMs), len(cli.ValidCredentials(state.Cluster()))
+	table := &render.Table{Columns: render.Cols("BOARD", "REV", "KEYS"),
+		Title: fmt.Sprintf("NODE %s   term %d   index %d   last entry %s   credentials %d   voters %s   answering %s", s.Identity.NodeName,
+			s.Term, s.Index, lastEntry, credentials, strings.Join(voters, ","), render.Or(strings.Join(answering, ",")))}
+	boards := []render.Object{}
+	for _, name := range state.BoardNames() {
+		head := state.Board(name).Head()
+		table.Row(name, cli.Num(head.Rev), cli.Num(head.Keys))
+		boards = append(boards, render.Obj("board", name, "rev", head.Rev, "keys", head.Keys))
+	}
+	return render.View{Table: table, Names: []string{s.Identity.NodeName}, Object: render.Obj("node", s.Identity.NodeName,
+		"cluster_id", s.Identity.ClusterID, "term", s.Term, "index", s.Index, "last_entry", lastEntry, "credentials", credentials,
+		"voters", voters, "answering", answering, "boards", boards)}
+}

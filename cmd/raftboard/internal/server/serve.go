@@ -1,0 +1,358 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/hook"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/sdnotify"
+	"raftboard/internal/gateway"
+	"raftboard/internal/platform"
+	"raftboard/node"
+	"raftboard/node/tracefile"
+	"raftboard/transport"
+)
+
+type app struct {
+	g       *cli.Globals
+	console *cli.Console
+	remote  *cli.Remote
+	version string
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote, version string) []*cobra.Command {
+	a := &app{g: g, console: console, remote: remote, version: version}
+	return []*cobra.Command{a.serveCommand(), a.devCommand(), a.demoCommand(), a.demoNodeCommand(), a.demoWorkerCommand(),
+		a.recoverCommand(), a.logCommand(), a.benchCommand()}
+}
+
+// serveFlags are those of a node. Each one can also come from its variable.
+type serveFlags struct {
+	cfg       transport.Config
+	advertise string
+	logLevel  string
+	logFormat string
+	traceFile string
+	minFree   uint64 // MiB
+	hooks     string // directory
+}
+
+func (a *app) serveCommand() *cobra.Command {
+	f := &serveFlags{cfg: transport.DefaultConfig()}
+	c := cli.Leaf(cli.Verb{Use: "serve", Short: "Run a node",
+		Examples: [2]string{`raftboard serve --auth off --bootstrap-expect 1 --data-dir ./data`,
+			`raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 --join n2:8970,n3:8970 ` +
+				`--tls-cert n1.crt --tls-key n1.key --tls-ca ca.crt`},
+		Args: cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if err := f.finish(); err != nil {
+				return err
+			}
+			logger, err := a.logger(f.logLevel, f.logFormat)
+			if err != nil {
+				return err
+			}
+			f.cfg.Logger, f.cfg.Version = logger, a.version
+			end, err := f.openTrace()
+			if err != nil {
+				return err
+			}
+			closeHooks, err := f.openHooks()
+			if err != nil {
+				return errors.Join(err, end())
+			}
+			defer closeHooks()
+			return errors.Join(a.serve(ctx, f.cfg, nil), end())
+		}})
+	f.declare(c.Flags())
+	return c
+}
+
+func (f *serveFlags) declare(fs *pflag.FlagSet) {
+	cfg := &f.cfg
+	fs.StringVar(&cfg.Name, "node-name", "", "of this node; empty: as the data directory has it, the host's name in a new one")
+	fs.StringVar(&cfg.DataDir, "data-dir", "/var/lib/raftboard", "where the node keeps its log and snapshots")
+	fs.StringVar(&cfg.LogStore, "log-store", "", "how the log is kept: wal or boltdb; empty: as the data directory has it, wal in a new one")
+	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients and nodes connect")
+	fs.StringVar(&cfg.RaftAddr, "raft-addr", cfg.RaftAddr, "where the Raft of other nodes connects")
+	fs.StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
+	declareHTTP(fs, cfg, "empty: none")
+	fs.StringVar(&f.advertise, "advertise", "", "host that others reach this node by; where ports differ: --advertise-grpc, --advertise-raft")
+	fs.StringVar(&cfg.AdvertiseGRPC, "advertise-grpc", "", "host:port that others reach --grpc-addr by")
+	fs.StringVar(&cfg.AdvertiseRaft, "advertise-raft", "", "host:port that others reach --raft-addr by")
+	fs.IntVar(&cfg.BootstrapExpect, "bootstrap-expect", 0, "found a cluster of this many fresh nodes; 0: join one")
+	fs.StringSliceVar(&cfg.Join, "join", nil, "gRPC addresses of other nodes: host:port or dns:///name:port")
+	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join without a vote")
+	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "shown by status; a node of another name is refused")
+	declareMaxFeatureLevel(fs, cfg)
+	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "token (callers bring a token or a certificate), off (callers state their names; with --roles, a name such as supervisor-2 has only that role)")
+	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "this node's certificate: speak TLS; needs --tls-key, and --tls-ca for whom to believe")
+	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the key of --tls-cert")
+	fs.StringVar(&cfg.TLS.CA, "tls-ca", "", "the authorities to believe, also of clients; all three files are read again when they change")
+	fs.BoolVar(&cfg.RolesByName, "roles", false, "with --auth off: "+rolesUsage)
+	fs.BoolVar(&cfg.UnsafeNoAuthOnNetwork, "unsafe-no-auth-on-network", false,
+		"with --auth off: addresses that are not loopback")
+	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "of one principal at this node; 0: no limit")
+	fs.DurationVar(&cfg.DrainDelay, "drain-delay", 0, "between \"not ready\" and handing over, on SIGTERM")
+	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "the same on every node, like --election-timeout and --leader-lease-timeout")
+	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "the same on every node")
+	fs.DurationVar(&cfg.Timing.Lease, "leader-lease-timeout", cfg.Timing.Lease, "the same on every node")
+	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "entries between two snapshots, at least; a large state waits until the log has grown by half of it")
+	fs.Uint64Var(&cfg.TrailingLogs, "trailing-logs", 10240, "entries kept behind a snapshot, of 1 GiB at most")
+	fs.DurationVar(&cfg.SnapshotInterval, "snapshot-interval", 10*time.Second, "how often a snapshot is considered")
+	fs.DurationVar(&cfg.StoreTimeout, "store-timeout", 20*time.Second, "a call of the disk that lasts longer ends the process; below 0: none")
+	fs.Uint64Var(&f.minFree, "min-free-mib", 64, "no writes while less than this is free beside a snapshot's size")
+	fs.StringVar(&f.hooks, "hooks", "", "directory of your programs before-write and after-read: see docs/hooks.md")
+	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
+	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error")
+	fs.StringVar(&f.logFormat, "log-format", "auto", "auto (text on a terminal), text, json")
+	cli.Fold(fs, "roles", "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
+	var all []string
+	fs.VisitAll(func(flag *pflag.Flag) {
+		all = append(all, flag.Name)
+		switch flag.Name {
+		case "snapshot-interval", "trace-file": // of use in fault tests only
+			flag.Hidden = true
+		}
+	})
+	cli.FromEnv(fs, all...)
+}
+
+func declareHTTP(fs *pflag.FlagSet, cfg *transport.Config, unset string) {
+	cfg.Gateway = gateway.New
+	fs.StringVar(&cfg.HTTPAddr, "http-addr", "", "where HTTP and MCP are served, behind a proxy with --http-host; "+unset)
+	fs.StringSliceVar(&cfg.HTTPHosts, "http-host", nil, "host names that --http-addr answers to besides the node's addresses and those of its certificate")
+	cli.Fold(fs, "http-host")
+}
+
+func declareMaxFeatureLevel(fs *pflag.FlagSet, cfg *transport.Config) {
+	fs.Uint32Var(&cfg.MaxFeatureLevel, "max-feature-level", 0, "hold the cluster at this level, so that it can return to an older binary; 0: no hold")
+}
+
+// finish checks what transport does not know and derives what was left out.
+func (f *serveFlags) finish() error {
+	if !slices.Contains([]string{"", node.BoltLog, node.WALLog}, f.cfg.LogStore) {
+		return exitcode.Usagef("--log-store "+node.BoltLog, "--log-store %q is neither %s nor %s", f.cfg.LogStore, node.BoltLog, node.WALLog)
+	}
+	for _, part := range []struct {
+		advertised *string
+		addr       string
+	}{{&f.cfg.AdvertiseGRPC, f.cfg.GRPCAddr}, {&f.cfg.AdvertiseRaft, f.cfg.RaftAddr}} {
+		if f.advertise == "" || *part.advertised != "" {
+			continue
+		}
+		_, port, err := net.SplitHostPort(part.addr)
+		if err != nil {
+			return exitcode.Usagef("--grpc-addr 127.0.0.1:8970", "%q is not host:port", part.addr)
+		}
+		*part.advertised = net.JoinHostPort(f.advertise, port)
+	}
+	if f.minFree < 1 || f.minFree > 1<<30 || f.cfg.StoreTimeout == 0 {
+		return exitcode.Usagef("--min-free-mib 64 --store-timeout 20s", "--min-free-mib is from 1 to %d, and --store-timeout is not 0", 1<<30)
+	}
+	if f.cfg.Name == "" {
+		host, _ := os.Hostname() // without one, Validate asks for --node-name
+		f.cfg.Name = cmp.Or(node.StoredName(f.cfg.DataDir), strings.ToLower(host))
+	}
+	f.cfg.MinFree = f.minFree << 20
+	return nil
+}
+
+// openTrace makes the node write down what it applies, if that is asked for. What cannot be
+// written ends the process on the spot: a trace with a hole would prove what it does not show.
+func (f *serveFlags) openTrace() (end func() error, err error) {
+	if f.traceFile == "" {
+		return func() error { return nil }, nil
+	}
+	logger := f.cfg.Logger
+	w, err := tracefile.Open(f.traceFile, tracefile.Life{Node: f.cfg.Name, PID: os.Getpid(), Version: f.cfg.Version}, func(err error) {
+		logger.Error(err.Error(), "hint", "free space where --trace-file is, or start without it")
+		os.Exit(exitcode.Other)
+	})
+	if err != nil {
+		return nil, exitcode.Usagef("--trace-file PATH", "--trace-file: %v", err)
+	}
+	f.cfg.Trace, f.cfg.Roles = w.Trace, w.Roles
+	return w.Close, nil
+}
+
+// openHooks starts the programs that are the rules of this node, as they are called in its directory of hooks.
+func (f *serveFlags) openHooks() (end func(), err error) {
+	var open []*hook.Program
+	end = func() {
+		for _, p := range open {
+			p.Close()
+		}
+	}
+	if f.hooks == "" {
+		return end, nil
+	}
+	for name, use := range map[string]func(*hook.Program){
+		"before-write": func(p *hook.Program) { f.cfg.Hooks.BeforeWrite = p.BeforeWrite },
+		"after-read":   func(p *hook.Program) { f.cfg.Hooks.AfterRead = p.AfterRead },
+	} {
+		path, err := filepath.Abs(filepath.Join(f.hooks, name))
+		if err == nil {
+			_, err = os.Stat(path)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		var p *hook.Program
+		if err == nil {
+			p, err = hook.Open(path)
+		}
+		if err != nil { // also if what its first line names is not there
+			end()
+			return nil, exitcode.Usagef("chmod +x "+path, "--hooks: %v", err)
+		}
+		open = append(open, p)
+		use(p)
+	}
+	if len(open) == 0 {
+		return nil, exitcode.Usagef("--hooks DIR", "--hooks: %q has neither before-write nor after-read", f.hooks)
+	}
+	return end, nil
+}
+
+// logger writes to stderr: for people on a terminal, JSON elsewhere.
+func (a *app) logger(level, format string) (hclog.Logger, error) {
+	if !slices.Contains([]string{"trace", "debug", "info", "warn", "error"}, level) {
+		return nil, exitcode.Usagef("--log-level info", "--log-level %q is none of trace, debug, info, warn, error", level)
+	}
+	if !slices.Contains([]string{"auto", "text", "json"}, format) {
+		return nil, exitcode.Usagef("--log-format auto", "--log-format %q is none of auto, text, json", format)
+	}
+	return hclog.New(&hclog.LoggerOptions{Name: "raftboard", Level: hclog.LevelFromString(level), Output: a.console.SafeErr(),
+		JSONFormat: format == "json" || format == "auto" && !a.console.StderrTerminal}), nil
+}
+
+// serve runs a node until a signal or until the node stops by itself. Once it is up, up is told.
+func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transport.Server)) error {
+	if err := platform.CheckNodeSupport(); err != nil {
+		return err
+	}
+	largePages()
+	signals := watchSignals(cfg.Logger) // before the start: a second signal ends that, too
+	defer signals.stop()
+	var err error
+	if cfg.Metrics, err = processMetrics(); err != nil {
+		return err
+	}
+	sd := sdnotify.New()
+	usual, started := collectRarely(), sd.ExtendStart()
+	s, err := transport.Start(ctx, cfg)
+	usual()
+	started()
+	if err != nil {
+		return startError(err)
+	}
+	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", cfg.TLS.Cert != "",
+		"version", cfg.Version, "http", s.HTTPAddr(), "dashboard", dashboardURL(cfg, s.HTTPAddr()))
+	sd.Say("READY=1", "STATUS=serving on "+s.GRPCAddr())
+	signals.of(s)
+	if up != nil {
+		up(s)
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- s.Wait() }() // ends with the server
+	report := time.NewTicker(5 * time.Second)
+	defer report.Stop()
+	for {
+		select {
+		case err := <-ended:
+			sd.Say("STOPPING=1")
+			return endError(err)
+		case <-report.C:
+			sd.Say("STATUS=" + serverState(s))
+		case <-ctx.Done():
+			sd.Say("STOPPING=1", "STATUS=draining")
+			cfg.Logger.Info("stopping", "hint", "a second signal ends the process at once")
+			if err := s.Stop(context.WithoutCancel(ctx)); err != nil {
+				return fmt.Errorf("stopping: %w", err)
+			}
+			return nil
+		}
+	}
+}
+
+// collectRarely lets a start go on for longer between two collections of garbage: nearly all that it makes
+// is state, which each of them would walk through. The answer brings back what was. Who sets GOGC decides,
+// and the limit of GOMEMLIMIT holds all the time.
+func collectRarely() (usual func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	was := debug.SetGCPercent(400)
+	return func() { debug.SetGCPercent(was) }
+}
+
+// startError gives what a caller can mend the status of a usage error.
+func startError(err error) error {
+	var config *transport.ConfigError
+	var dir *node.DirError
+	switch {
+	case errors.As(err, &config):
+		return &exitcode.Error{Status: exitcode.Usage, Msg: config.Error(), Hint: config.Hint}
+	case errors.As(err, &dir):
+		return &exitcode.Error{Status: exitcode.Usage, Msg: dir.Error(), Hint: dir.Hint}
+	}
+	return err
+}
+
+// endError is why a node that ran has ended by itself, with the way back.
+func endError(err error) error {
+	var dir *node.DirError
+	if errors.As(err, &dir) {
+		return &exitcode.Error{Status: exitcode.Other, Msg: dir.Error(), Hint: dir.Hint}
+	}
+	return err
+}
+
+// serverState is one line about the node: "leader, term 4, applied 1812".
+func serverState(s *transport.Server) string {
+	n := s.Node()
+	if n == nil {
+		return "waiting for a cluster"
+	}
+	st := n.Status()
+	text := fmt.Sprintf("%s, term %d, applied %d, %d voters", st.Role, st.Term, st.Applied, len(st.Voters))
+	if st.Note != nil {
+		text += ", not ready: " + strings.ReplaceAll(st.Note.Error(), "\n", " ")
+	}
+	return text
+}
+
+// dashboardURL is where a browser finds the dashboard of a node that listens on addr, or "" without an HTTP port.
+func dashboardURL(cfg transport.Config, addr string) string {
+	bound, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(cfg.HTTPAddr) // the certificate may have the name and not its address
+	if net.ParseIP(bound).IsUnspecified() {
+		host, _, _ = net.SplitHostPort(cfg.AdvertiseGRPC)
+	}
+	scheme := "http://"
+	if cfg.TLS.Cert != "" {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort(cmp.Or(host, "localhost"), port) + "/ui/"
+}

@@ -1,0 +1,113 @@
+package transcript
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) archiveCommand() *cobra.Command {
+	var desk string
+	var dryRun bool
+	var c *cobra.Command
+	q := &wirepb.ArchiveQuery{}
+	c = cli.Leaf(cli.Verb{Use: "archive FILE", Short: "Move digested messages to a file and free their room (operator)",
+		Long: "It writes the messages to a new JSON Lines file, syncs it, and only then frees them. A channel's digest also takes the\n" +
+			"replies and events of its desk within its range. Digests stay, and citations of archived messages resolve to them.\n" +
+			"The board cannot take the messages back. After an interruption, keep the file and run it again with a new name.",
+		Examples: [2]string{`raftboard transcript archive march.jsonl`, `raftboard transcript archive --desk ops --through 5000 --dry-run`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if !dryRun && (len(args) == 0 || userfile.IsStdout(args[0])) {
+				return exitcode.Usagef("raftboard transcript archive FILE", "name a new file: the messages must be on disk before they are freed")
+			}
+			if c.Flags().Changed("through") && q.Through == 0 {
+				return exitcode.Usagef("leave it out to archive every digested message", "--through 0 names no message")
+			}
+			if c.Flags().Changed("desk") {
+				q.Desk = &desk
+			}
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			if !dryRun {
+				return a.archiveTo(ctx, b, q, args[0])
+			}
+			_, count, err := saveMessages(ctx, b, q, io.Discard)
+			if err != nil {
+				return err
+			}
+			return a.console.Out.Print(render.View{Object: render.Obj("messages", count, "dry_run", true), Text: fmt.Sprintf("would archive %d messages", count)})
+		}})
+	c.Flags().StringVar(&desk, "desk", "", "only this desk (default: every desk)")
+	c.Flags().Uint64Var(&q.Through, "through", 0, "only messages up to this number")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only count the messages; no file is needed")
+	return c
+}
+
+func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, path string) error {
+	const keep = ", and keep that one: it may hold the only copy of its messages"
+	if err := userfile.Absent(path, keep); err != nil {
+		return err
+	}
+	first, _, err := b.PlanArchive(ctx, q, client.ReadOptions{})
+	if err != nil {
+		return cli.Refused(err)
+	}
+	var count, freed uint64
+	if first.GetStep() == nil {
+		return a.console.Out.Print(render.View{Object: render.Obj("messages", count, "freed_bytes", freed),
+			Text: "no digested messages are left to archive; raftboard transcript digest shows what to summarize next"})
+	}
+	var steps []*boardpb.ArchiveMessages
+	err = userfile.Create(path, keep, userfile.Content{Write: func(w io.Writer) (err error) {
+		steps, count, err = saveMessages(ctx, b, q, w)
+		return err
+	}})
+	if err != nil {
+		return err
+	}
+	for _, step := range steps {
+		r, err := cli.Settled(b.ArchiveMessages(ctx, step))
+		if err != nil {
+			a.console.Warn("keep %s: some of its messages may have left the board; to free the rest, archive again to a new file", path)
+			return err
+		}
+		freed += r.GetTally().GetPurgedBytes()
+	}
+	return a.console.Out.Print(render.View{Object: render.Obj("messages", count, "freed_bytes", freed, "file", path), Names: []string{path},
+		Text: fmt.Sprintf("archived %d messages to %s and freed %s", count, path, render.Bytes(freed))})
+}
+
+// saveMessages writes one line for each message of a plan, and returns the steps that free them.
+func saveMessages(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, w io.Writer) (steps []*boardpb.ArchiveMessages, count uint64, _ error) {
+	for {
+		page, _, err := b.PlanArchive(ctx, q, client.ReadOptions{})
+		if err != nil {
+			return nil, 0, cli.Refused(err)
+		}
+		if page.GetStep() == nil {
+			return steps, count, nil
+		}
+		for _, row := range page.Rows {
+			o := jsonform.ArchivedMessage(row, page.Step.Digest)
+			if _, err := w.Write(append(render.AppendJSON(nil, o, true), '\n')); err != nil {
+				return nil, 0, err
+			}
+			count++
+		}
+		steps, q.After = append(steps, page.Step), page.Step
+	}
+}

@@ -1,0 +1,264 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+type claimsFlags struct {
+	mine, reclaimable, free, parked, done, all, watch bool
+	holder                                            string
+	expiring                                          time.Duration
+	limit                                             uint32
+}
+
+func (a *app) claimsCommand() *cobra.Command {
+	var f claimsFlags
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "claims [PATTERN]", Short: "Who holds what and for how long; leases that ran out are marked expired",
+		Examples: [2]string{`raftboard claims -w`, `raftboard claims 'claims/*' --expiring 30s`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if c.Flags().Changed("expiring") && f.expiring <= 0 {
+				return exitcode.Usagef("--expiring 30s", "--expiring %v must be above zero", f.expiring)
+			}
+			if f.all && (f.free || f.parked || f.done || f.reclaimable) {
+				return exitcode.Usagef("leave out one of them", "--all excludes --free, --parked, --done and --reclaimable")
+			}
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			pattern := cli.First(args)
+			for {
+				if err := a.claims(ctx, b, pattern, f); err != nil || !f.watch {
+					return a.remote.WithinKeys(ctx, "claims", args, err)
+				}
+				if err := cli.Pause(ctx, time.Second); err != nil {
+					return err
+				}
+			}
+		}})
+	c.Flags().BoolVar(&f.mine, "mine", false, "only yours")
+	c.Flags().StringVar(&f.holder, "holder", "", "only those of this holder")
+	c.Flags().DurationVar(&f.expiring, "expiring", 0, "only those that end within this time")
+	c.Flags().BoolVar(&f.reclaimable, "reclaimable", false, "only those that ran out, longest ago first")
+	c.Flags().BoolVar(&f.free, "free", false, "only unfinished items that nobody holds: free now, delayed or blocked")
+	c.Flags().BoolVar(&f.parked, "parked", false, "only parked items")
+	c.Flags().BoolVar(&f.done, "done", false, "only finished items")
+	c.Flags().BoolVar(&f.all, "all", false, "items in every state, with a line of counts")
+	c.Flags().Uint32Var(&f.limit, "limit", 1000, "at most this many")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "again every second until interrupted")
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+// queries turns the flags into what is asked: by default the held ones and those that ran out.
+func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
+	base := func(states ...boardpb.LeaseState) *wirepb.LeasesQuery {
+		q := &wirepb.LeasesQuery{Pattern: pattern, Holder: f.holder, ExpiringWithinMs: f.expiring.Milliseconds(), States: states}
+		if f.mine {
+			q.Holder = me
+		}
+		return q
+	}
+	expired := base()
+	expired.Reclaimable, expired.ExpiringWithinMs = true, 0
+	switch {
+	case f.all:
+		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
+			boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE)}
+	case f.reclaimable:
+		return []*wirepb.LeasesQuery{expired}
+	case f.free:
+		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_FREE)}
+	case f.parked:
+		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_PARKED)}
+	case f.done:
+		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_DONE)}
+	case f.mine, f.holder != "", f.expiring > 0:
+		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_HELD)}
+	}
+	return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_HELD),
+		base(boardpb.LeaseState_LEASE_STATE_PARKED), expired}
+}
+
+func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f claimsFlags) error {
+	empty := "nothing is claimed"
+	switch {
+	case f.free, f.parked, f.done, f.reclaimable, f.all:
+		empty = "no such items"
+	case pattern != "":
+		empty += "; --free and --done show the other items"
+	}
+	view := render.View{Table: &render.Table{Empty: empty,
+		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
+	var rows []*wirepb.LeaseRow
+	rev, more := uint64(0), false
+	counting, counts := f.all && !a.console.Out.Machine(), map[string]int{} // the counts go on past --limit
+	me := ""
+	if f.mine {
+		var err error
+		if me, err = a.remote.Me(ctx); err != nil {
+			return err
+		}
+	}
+	for _, q := range f.queries(cli.AsPattern(pattern), me) {
+		for q.After = ""; !more || counting; {
+			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
+			if counting {
+				q.Limit = cli.ListPage
+			}
+			answer, read, err := b.Leases(ctx, q, a.remote.Reading())
+			if err != nil {
+				return cli.Refused(err)
+			}
+			rev = max(rev, read.Rev)
+			for _, row := range answer.GetLeases() {
+				counts[row.GetLease().Status().Word()]++
+				if more = len(rows) == int(f.limit); more {
+					continue
+				}
+				rows = append(rows, row)
+				view.Names = append(view.Names, row.GetLease().GetKey())
+				view.Table.Rows = append(view.Table.Rows, ClaimRow(row, read.TMs))
+			}
+			if q.After = answer.GetNext(); q.After == "" {
+				break
+			}
+		}
+	}
+	defer a.console.SayRev(rev)
+	if more {
+		a.console.Warn("more leases: a larger --limit shows them")
+	}
+	view.SetList(jsonform.Claims(rev, rows, more), "claims")
+	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
+		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // a screen of its own each second
+	}
+	if !a.console.Out.Machine() && !f.free && !f.parked && !f.done && !f.reclaimable && !f.all {
+		defer a.mentionUnclaimed(ctx, b, pattern)
+	}
+	if err := a.console.Out.Print(view); err != nil || !counting || len(counts) == 0 {
+		return err
+	}
+	return a.console.Out.Print(render.View{Text: countsLine(counts)})
+}
+
+// countsLine sums up items by their status.
+func countsLine(counts map[string]int) string {
+	total, parts := 0, []string{}
+	for _, status := range slices.Sorted(maps.Keys(counts)) {
+		total, parts = total+counts[status], append(parts, fmt.Sprintf("%d %s", counts[status], status))
+	}
+	return cli.CountOf(total, "item") + ": " + strings.Join(parts, ", ")
+}
+
+// mentionUnclaimed keeps a table without claims from reading as a board without work. It is only a
+// remark, so it stays silent if a node cannot count, as those of feature level 1 may not.
+func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
+	answer, _, err := b.Queue(ctx, cmp.Or(pattern, "**"), a.remote.Reading())
+	n := answer.GetCounts()
+	if err != nil || n.GetReady()+n.GetDelayed()+n.GetBlocked() == 0 {
+		return
+	}
+	a.console.Warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
+}
+
+// partialNote names the newest partial work on an unfinished item, or is "".
+func partialNote(l *boardpb.Lease) string {
+	refs, omitted := l.GetPartialRefs(), l.GetPartialOmitted()
+	for _, p := range l.GetPrevious() {
+		if len(refs) == 0 {
+			refs, omitted = p.GetPartialRefs(), p.GetPartialOmitted()
+		}
+	}
+	if len(refs) == 0 || l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE {
+		return ""
+	}
+	return "partial work: " + board.SomeOf(refs[:1], uint64(len(refs))+uint64(omitted))
+}
+
+// ClaimRow is a lease as people see it. Red says what the word says.
+func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
+	l := row.GetLease()
+	word, left, note := render.Cell{Text: jsonform.LeaseWord(l)}, render.Cell{}, ""
+	holder, loop, age := l.GetOwner(), l.GetLoop(), int64(0)
+	switch word.Text {
+	case "held":
+		left.Text, age = render.Duration(row.GetExpiresInMs()), now-l.GetAcquiredTMs()
+		if row.GetFreeInMs() > 0 {
+			left, note = render.Cell{Text: render.Duration(row.GetFreeInMs()), Style: render.Warn}, board.KeptByGrace
+			break
+		}
+		if row.GetExpiresInMs() <= 0 {
+			left, word = render.Cell{Text: "expired", Style: render.Bad}, render.Cell{Text: "expired", Style: render.Bad}
+		} else if 4*row.GetExpiresInMs() < l.GetDurationMs() {
+			left.Text, left.Style = left.Text+" !", render.Warn
+		}
+		switch n := row.GetMissedKeepalives(); n {
+		case 0:
+		case 1:
+			note = "missed 1 keepalive"
+		default:
+			note = fmt.Sprintf("missed %d keepalives", n)
+		}
+	case "expired":
+		word.Style, left = render.Bad, render.Cell{Text: "expired", Style: render.Bad}
+		age = now - l.GetEndedTMs()
+		if p := l.GetPrevious(); len(p) > 0 && holder == "" {
+			holder, loop = p[0].GetOwner(), p[0].GetLoop()
+		}
+	case "parked":
+		word.Style, note = render.Warn, l.GetReason()
+	case "done":
+		word.Style, note = render.Good, l.GetResultRef()
+	}
+	if note == "" && l.GetReason() != "" {
+		note = l.GetReason()
+	}
+	if wait := waitNote(row, now); wait != "" {
+		word, left = render.Cell{Text: l.Status().Word()}, render.Cell{}
+		note = strings.TrimSuffix(wait+"; "+note, "; ")
+	}
+	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
+		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
+	}
+	if partial := partialNote(l); partial != "" {
+		note = strings.TrimPrefix(note+"; "+partial, "; ")
+	}
+	ageText := ""
+	if age > 0 || word.Text == "held" {
+		ageText = render.Duration(max(age, 0))
+	}
+	return []render.Cell{{Text: l.GetKey()}, {Text: holder}, {Text: loop}, left, {Text: ageText},
+		{Text: cli.Num(l.GetGeneration())}, word, {Text: note}}
+}
+
+// waitNote says what keeps an item that nobody holds from being claimed, or "".
+func waitNote(row *wirepb.LeaseRow, now int64) string {
+	switch l := row.GetLease(); l.Status() {
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED: // older nodes do not send the time
+		return "free in " + render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now)))
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		return "needs " + board.SomeOf(row.GetBlockedBy(), uint64(l.GetUnmet()))
+	}
+	return ""
+}

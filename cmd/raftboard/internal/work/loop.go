@@ -1,0 +1,150 @@
+package work
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
+)
+
+// defaultLease is what a claim without --ttl will get, as far as it can be told; it sizes the loop only.
+func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
+	answer, _ := a.remote.Describe(ctx) // the claim itself reports a failure
+	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
+		if ns.GetLeaseMs() > 0 && (ns.GetPattern() == pattern || matches(ns.GetPattern(), key+pattern)) {
+			return time.Duration(ns.GetLeaseMs()) * time.Millisecond
+		}
+	}
+	return cli.CommonLease
+}
+
+func matches(pattern, key string) bool {
+	p, why := state.ParsePattern(pattern)
+	return why == "" && p.Match(key)
+}
+
+func (a *app) loopCommand() *cobra.Command {
+	return cli.Noun("loop", "Loops: what holds leases between two commands",
+		a.loopOpenCommand(), a.loopKeepaliveCommand(), a.loopCloseCommand())
+}
+
+func (a *app) loopOpenCommand() *cobra.Command {
+	var ttl time.Duration
+	var label, parent, nonce string
+	c := cli.Leaf(cli.Verb{Use: "open", Short: "Open a loop and print its id",
+		Examples: [2]string{`export RAFTBOARD_LOOP=$(raftboard loop open --ttl 10m -o name)`,
+			`raftboard loop open --label build-4711 -o json`},
+		Args: cobra.NoArgs,
+		Run: func(ctx context.Context, _ []string) error {
+			if ttl <= 0 {
+				return exitcode.Usagef("--ttl 30s", "--ttl %v must be above zero", ttl)
+			}
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			l, err := b.OpenLoop(ctx, client.LoopOptions{TTL: ttl, Label: label, Parent: parent, Nonce: nonce, Manual: true})
+			if err != nil {
+				return cli.Refused(err)
+			}
+			o := render.From(jsonform.Loop(l.ID(), l.TTL().Milliseconds()))
+			return a.console.Out.Print(render.View{Object: o, Names: []string{l.ID()},
+				Text: fmt.Sprintf("loop %s  ttl %s", l.ID(), render.Duration(l.TTL().Milliseconds()))})
+		}})
+	c.Flags().DurationVar(&ttl, "ttl", 30*time.Second, "how long it may be silent")
+	c.Flags().StringVar(&label, "label", "", "shown in its events, decides nothing")
+	c.Flags().StringVar(&parent, "parent", "", "the loop that started it")
+	c.Flags().StringVar(&nonce, "nonce", "", "the same nonce gives the same loop while it lives")
+	return c
+}
+
+func (a *app) loopKeepaliveCommand() *cobra.Command {
+	var every time.Duration
+	c := cli.Leaf(cli.Verb{Use: "keepalive [LOOP]", Short: "Renew a loop and the leases it holds",
+		Examples: [2]string{`raftboard loop keepalive --every 10s`, `raftboard loop keepalive $LOOP`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if every < 0 {
+				return exitcode.Usagef("--every 10s", "--every %v must not be negative", every)
+			}
+			id, err := a.loopOf(args)
+			if err != nil {
+				return err
+			}
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			for {
+				r, err := cli.Settled(b.AttachLoop(id).Keepalive(ctx))
+				if err != nil {
+					return err
+				}
+				if err := a.loopAlive(r, id); err != nil || every <= 0 {
+					return err
+				}
+				if err := cli.Pause(ctx, every); err != nil {
+					return err
+				}
+			}
+		}})
+	c.Flags().DurationVar(&every, "every", 0, "go on until interrupted or refused")
+	return c
+}
+
+// loopAlive reads what the keepalive says about the loop.
+func (a *app) loopAlive(r *boardpb.Result, id string) error {
+	for _, s := range r.GetLoops() {
+		if s.GetLoop() == id && s.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
+			return cli.Refusal(s.GetCode(), "the loop "+id+" can't be renewed", "raftboard loop open")
+		}
+	}
+	r.Loop = id
+	return a.console.PrintResult(r, "renewed loop "+id)
+}
+
+func (a *app) loopCloseCommand() *cobra.Command {
+	var abandoned bool
+	c := cli.Leaf(cli.Verb{Use: "close [LOOP]", Short: "End a loop; what it holds becomes free",
+		Examples: [2]string{`raftboard loop close`, `raftboard loop close $LOOP`},
+		Args:     cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			id, err := a.loopOf(args)
+			if err != nil {
+				return err
+			}
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			r, err := cli.Settled(b.AttachLoop(id).Do(ctx,
+				&boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: id, Abandoned: abandoned}}}))
+			if err != nil {
+				return err
+			}
+			r.Loop = id
+			return a.console.PrintResult(r, "closed loop "+id)
+		}})
+	c.Flags().BoolVar(&abandoned, "abandoned", false, "its process died: if it was a member's last loop, tell those who wait")
+	return c
+}
+
+// loopOf is the loop named as argument, by --loop or RAFTBOARD_LOOP.
+func (a *app) loopOf(args []string) (string, error) {
+	if len(args) == 1 {
+		return args[0], nil
+	}
+	if a.g.Loop == "" {
+		return "", exitcode.Usagef("raftboard loop open", "no loop is named: give it as argument, --loop or RAFTBOARD_LOOP")
+	}
+	return a.g.Loop, nil
+}

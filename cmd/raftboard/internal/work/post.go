@@ -1,0 +1,164 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+)
+
+// orderFlags say when an item can be claimed.
+type orderFlags struct {
+	priority *uint32
+	delay    cli.LongDuration
+	needs    []string
+}
+
+func (f *orderFlags) declare(fs *pflag.FlagSet) {
+	fs.Func("priority", "from `0..9`; 0 is claimed first (default 5)", func(text string) error {
+		if len(text) != 1 || text[0] < '0' || text[0] > '9' {
+			return errors.New("a priority is a whole number from 0 to 9")
+		}
+		f.priority = new(uint32(text[0] - '0'))
+		return nil
+	})
+	fs.Var(&f.delay, "delay", "nobody can claim the item for this long, as in 90s or 7d")
+	fs.StringSliceVar(&f.needs, "needs", nil, "`keys` of items that must be done first, with commas between them")
+}
+
+// applyTo leaves a priority that the item has, and adds to its needs.
+func (f *orderFlags) applyTo(item *boardpb.Item) {
+	item.Priority = cmp.Or(item.Priority, f.priority)
+	item.DelayMs = time.Duration(f.delay).Milliseconds()
+	if len(item.Needs) == 0 {
+		item.Needs = f.needs
+	} else {
+		item.Needs = append(item.Needs, f.needs...)
+	}
+}
+
+// check also drops empty and repeated needs, which lists made by scripts often have.
+func (f *orderFlags) check() error {
+	seen := map[string]bool{"": true}
+	given := f.needs
+	f.needs = nil
+	for _, key := range given {
+		if key = strings.TrimSpace(key); !seen[key] {
+			seen[key], f.needs = true, append(f.needs, key)
+		}
+	}
+	if time.Duration(f.delay) > 366*cli.Day {
+		return exitcode.Usagef("--delay 366d", "--delay is longer than 366 days")
+	}
+	return nil
+}
+
+func (a *app) postCommand() *cobra.Command {
+	var value cli.ValueFlags
+	var order orderFlags
+	var from fromFlags
+	var keys []string
+	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
+	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE", Short: "Offer work: one item, or one for each row of a file",
+		Long: "--from reads CSV, TSV, JSON Lines, a JSON array or plain lines, up to 256 MiB and 2,000,000 rows. A row is the\n" +
+			"item's value. The whole file is checked first. After an interruption, run the command again to post the rest.\n" +
+			"TEMPLATE takes {COLUMN}, {line} for a plain line, {@row} for the row's number, {@hash} for a hash of the row,\n" +
+			"and {COLUMN:hash}. For example: find . -type f | raftboard post --from - --key 'claims/{@hash}'\n" +
+			"--priority, --delay and --needs apply to every row. If a key exists with another value, the exit code is 4.",
+		Examples: [2]string{`raftboard post claims/review-api '{"pr":17}' --priority 2 --needs claims/build`,
+			`raftboard post --from backlog.csv --key 'claims/{id}' --priority-from prio --needs-from after`},
+		Args: cobra.MaximumNArgs(2),
+		Run: func(ctx context.Context, args []string) error {
+			if err := order.check(); err != nil {
+				return err
+			}
+			// This command's --key hides the global one, which names the TLS key, so it serves both.
+			for _, key := range keys {
+				if from.path != "" && (strings.Contains(key, "{") || len(keys) == 1) {
+					from.template = key
+				} else {
+					a.g.TLS.Key = key
+				}
+			}
+			if from.path != "" {
+				if len(args) > 0 || givenFlag(single) != "" {
+					return exitcode.Usagef(postFromUsage, "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
+				}
+				return a.postFrom(ctx, from, order)
+			}
+			if name := givenFlag(backlog); name != "" {
+				return exitcode.Usagef(postFromUsage, "--%s needs --from FILE", name)
+			}
+			if len(args) == 0 {
+				return exitcode.Usagef("raftboard post KEY VALUE, or "+postFromUsage, "post needs a key and a value, or --from")
+			}
+			raw, err := value.Read(a.console.In, args[1:])
+			if err != nil {
+				return err
+			}
+			item := &boardpb.Item{Key: args[0], Value: raw}
+			order.applyTo(item)
+			return a.post(ctx, item)
+		}})
+	value.Declare(single)
+	from.declare(backlog)
+	order.declare(c.Flags())
+	c.Flags().AddFlagSet(single)
+	c.Flags().AddFlagSet(backlog)
+	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, the `template` of the keys; a value without { is the key of --cert")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// givenFlag returns the name of a flag of the set that is on the command line, or "".
+func givenFlag(fs *pflag.FlagSet) (name string) {
+	fs.VisitAll(func(f *pflag.Flag) {
+		if f.Changed && cli.Getenv(cli.VariableOf(f)) == "" {
+			name = f.Name
+		}
+	})
+	return name
+}
+
+// post offers one item. A plain item is sent as a set, which works at every feature level. The board
+// would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
+func (a *app) post(ctx context.Context, item *boardpb.Item) error {
+	answer, err := a.remote.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
+		if ns.GetMode() != boardpb.Mode_MODE_LEASED && matches(ns.GetPattern(), item.Key) {
+			return notLeased(ns)
+		}
+	}
+	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value}}}
+	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 {
+		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
+	}
+	r, err := a.remote.Apply(ctx, cmd)
+	if err == nil {
+		return a.console.PrintWrite("posted", cmd, r)
+	}
+	if e, is := errors.AsType[*exitcode.Refused](err); is {
+		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
+			return cli.Refusal(boardpb.Code_CODE_EXISTS, item.Key+" was posted already", "raftboard why "+item.Key+" shows its state")
+		}
+	}
+	return err
+}
+
+func notLeased(ns *boardpb.Namespace) error {
+	return cli.Refusal(boardpb.Code_CODE_WRONG_MODE, fmt.Sprintf("namespace %s is %s: work is posted in leased ones", ns.GetPattern(), jsonform.ModeWord(ns.GetMode())),
+		"use set or append here; raftboard schema shows the leased namespaces")
+}

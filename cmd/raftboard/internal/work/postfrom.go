@@ -1,0 +1,187 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/backlogfile"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+)
+
+const postFromUsage = "raftboard post --from FILE --key 'claims/{id}'"
+
+// fromFlags are the flags of post --from.
+type fromFlags struct {
+	path, template string
+	read           backlogfile.Options
+	post           client.PostAllOptions
+}
+
+func (f *fromFlags) declare(fs *pflag.FlagSet) {
+	fs.StringVar(&f.path, "from", "", "post an item for each row of this `file` (- is standard input)")
+	fs.StringVar(&f.read.PriorityFrom, "priority-from", "", "the `column` with the row's priority")
+	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "the `column` that lists the ids or keys that the row needs")
+	fs.StringVar((*string)(&f.read.Format), "format", "", "csv, tsv, json, jsonl or lines (default: detected)")
+	fs.StringVar(&f.read.Encoding, "encoding", "", "the file's encoding, such as windows-1250 or shift_jis (default: detected)")
+	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "the line with the column names (default: detected)")
+	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
+	fs.BoolVar(&f.post.Afresh, "afresh", false, "do not resume an earlier run: post its purged items again")
+	fs.Var((*cli.LongDuration)(&f.post.WaitForRoom), "wait", "whenever the board is full, wait this long for room")
+}
+
+// place names a line of the input, or with 0 the whole input.
+func (f *fromFlags) place(line int) string {
+	name := f.path
+	if name == "-" {
+		name = "standard input"
+	}
+	if line == 0 {
+		return name
+	}
+	return fmt.Sprintf("%s, line %d", name, line)
+}
+
+func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error {
+	file, err := a.readBacklog(f)
+	if err != nil {
+		return err
+	}
+	for _, item := range file.Items {
+		order.applyTo(item)
+	}
+	posted, err := a.postBacklog(ctx, file.Items, f.post)
+	different := ""
+	if i := posted.FirstDifferent; posted.Different > 0 {
+		different = fmt.Sprintf("%s: %s is on the board with another value, so the row was NOT posted (%s in all)",
+			f.place(file.Lines[i]), file.Items[i].Key, cli.CountOf(posted.Different, "such row"))
+	}
+	if err != nil {
+		if different != "" {
+			a.console.Warn("warning: %s", different)
+		}
+		if sent := posted.New + posted.Existing; sent > 0 {
+			a.console.Warn("stopped after %d of %d rows; run the command again to post the rest", sent, len(file.Items))
+		}
+		item, named := errors.AsType[*client.ItemError](err)
+		err = cli.Refused(err)
+		if e, is := errors.AsType[*exitcode.Refused](err); is && named {
+			e.Result.Message = f.place(file.Lines[item.Index]) + ": " + e.Result.Message
+			e.Result.FailedOp = nil // a position in a batch means nothing to the user
+		}
+		return err
+	}
+	if f.post.DryRun {
+		return a.printBacklog(file)
+	}
+	view := render.View{Text: "posted " + cli.CountOf(posted.New, "item"),
+		Object: render.From(jsonform.Posted(len(file.Items), posted))}
+	if posted.Existing > 0 {
+		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
+	}
+	for _, item := range file.Items {
+		view.Names = append(view.Names, item.Key)
+	}
+	if err := a.console.Out.Print(view); err != nil || different == "" {
+		return err
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: different,
+		Hint: "give those rows other keys, or purge the old items once they are done and run the command again"}
+}
+
+func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
+	switch {
+	case f.template == "":
+		return nil, exitcode.Usagef(postFromUsage+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
+	case f.read.Format != "" && !f.read.Format.Valid():
+		return nil, exitcode.Usagef("--format csv", "--format %q is none of csv, tsv, json, jsonl, lines", f.read.Format)
+	case f.read.HeaderLine < 0:
+		return nil, exitcode.Usagef("--header-line 1", "lines count from 1")
+	}
+	if f.read.Key, err = backlogfile.ParseTemplate(f.template); err != nil {
+		return nil, exitcode.Usagef(postFromUsage+"; "+backlogfile.KeyHint, "--key: %v", err)
+	}
+	in, err := a.console.In.Open(f.path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = in.Close() }()
+	if f.path != userfile.Standard {
+		f.read.Name = f.path
+	}
+	file, err = backlogfile.Read(in, f.read)
+	if fault, is := errors.AsType[*backlogfile.Error](err); is {
+		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, f.place(fault.Line)+": "+fault.Msg, fault.Hint)
+	}
+	if err != nil {
+		return nil, exitcode.Usagef("--from names a file, or - for standard input", "%v", err)
+	}
+	for _, note := range file.Notes {
+		a.console.Warn("%s: %s", f.place(0), note)
+	}
+	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(len(file.Items), "row"), file.Format)
+	return file, nil
+}
+
+// postBacklog checks the items against the board's settings and posts them.
+func (a *app) postBacklog(ctx context.Context, items []*boardpb.Item, opts client.PostAllOptions) (client.Posted, error) {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return client.Posted{}, err
+	}
+	check, err := a.newBacklogCheck(ctx, b)
+	if err == nil {
+		err = check.items(items)
+	}
+	if err != nil {
+		return client.Posted{}, err
+	}
+	opts.Check = func(unsent []*boardpb.Item) error {
+		if sent := len(items) - len(unsent); sent > 0 {
+			a.console.Warn("an earlier run posted %s of this list; --afresh posts those again that were purged since", cli.CountOf(sent, "row"))
+		}
+		if opts.WaitForRoom > 0 {
+			return nil
+		}
+		return check.room(ctx, unsent)
+	}
+	progress, began := a.newProgressLine(), time.Now()
+	defer a.console.ShowProgress("")
+	opts.Progress = func(p client.Posted) {
+		sent := p.New + p.Existing
+		progress.update("posting: %d of %d rows, %.0f a second", sent, len(items), float64(sent)/time.Since(began).Seconds())
+	}
+	return b.PostAll(ctx, items, opts)
+}
+
+// printBacklog shows the items of a dry run.
+func (a *app) printBacklog(file *backlogfile.File) error {
+	out := a.newRowStream("LINE", "KEY", "PRIORITY", "NEEDS", "VALUE")
+	for i, item := range file.Items {
+		priority := uint64(5)
+		if item.Priority != nil {
+			priority = uint64(*item.Priority)
+		}
+		o := render.Obj("line", file.Lines[i], "key", item.Key, "priority", priority, "delay_ms", item.DelayMs, "needs", item.Needs,
+			"value", render.Raw(item.Value))
+		if err := out.add(o, item.Key, strconv.Itoa(file.Lines[i]), item.Key, cli.Num(priority), strings.Join(item.Needs, ","), string(item.Value)); err != nil {
+			return err
+		}
+	}
+	if err := out.end(render.Obj("dry_run", true, "rows", len(file.Items)), "items"); err != nil {
+		return err
+	}
+	a.console.Warn("dry run: the checks passed, and nothing was posted")
+	return nil
+}

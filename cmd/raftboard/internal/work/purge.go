@@ -1,0 +1,68 @@
+package work
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
+)
+
+func (a *app) purgeCommand() *cobra.Command {
+	var opts client.PurgeOptions
+	var state string
+	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked", Short: "Remove finished items for good, to make room (orchestrator, operator)",
+		Long: "Results and partial work under keys of their own go with their item, unless --keep-results is given. A pattern of\n" +
+			"owned keys, such as 'results/**', removes those keys alone, even ones written for no item (operator).\n" +
+			"Items and results that an unfinished item needs stay, and are counted.\n" +
+			"A purge cannot be undone, so save the results first: raftboard results PATTERN -o jsonl > results.jsonl",
+		Examples: [2]string{`raftboard purge 'claims/*' --state done --older-than 7d`, `raftboard purge 'claims/*' --state parked --dry-run`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if state != "done" && state != "parked" {
+				return exitcode.Usagef("--state done", "purge needs --state done or --state parked")
+			}
+			opts.Parked = state == "parked"
+			return a.purge(ctx, args[0], opts)
+		}})
+	c.Flags().StringVar(&state, "state", "", "which items to remove: done or parked")
+	c.Flags().Var((*cli.LongDuration)(&opts.OlderThan), "older-than", "only items that ended at least this long ago, as in 12h or 7d")
+	c.Flags().BoolVar(&opts.KeepResults, "keep-results", false, "leave results and partial work that have keys of their own")
+	c.Flags().BoolVar(&opts.DryRun, "dry-run", false, "count what would be removed, and remove nothing")
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+func (a *app) purge(ctx context.Context, pattern string, opts client.PurgeOptions) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	did := "purged"
+	if opts.DryRun {
+		did = "would purge"
+	}
+	summary := func(p client.Purged) string {
+		return fmt.Sprintf("%s %s and %s (%s)", did, cli.CountOf(p.Items, "item"), cli.CountOf(p.Results, "result key"), render.Bytes(p.Bytes))
+	}
+	progress := a.newProgressLine()
+	opts.Progress = func(p client.Purged) { progress.update("%s so far", summary(p)) }
+	total, err := b.Purge(ctx, pattern, opts)
+	a.console.ShowProgress("")
+	text := summary(total)
+	if err != nil {
+		if total.Items+total.Results > 0 && !opts.DryRun {
+			a.console.Warn("%s so far; run the command again to purge the rest", text)
+		}
+		return cli.Refused(err)
+	}
+	if total.Needed > 0 {
+		text += fmt.Sprintf("; kept %d that unfinished items need", total.Needed)
+	}
+	return a.console.Out.Print(render.View{Text: text, Object: render.From(jsonform.Purged(total, opts.DryRun))})
+}

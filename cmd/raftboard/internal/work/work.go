@@ -1,0 +1,356 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+)
+
+type app struct {
+	g         *cli.Globals
+	console   *cli.Console
+	remote    *cli.Remote
+	completer cli.Completer
+}
+
+// Commands returns the top-level commands of this package.
+func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
+	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
+	return []*cobra.Command{a.postCommand(), a.workerCommand(), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
+		a.completeCommand(), a.failCommand(), a.claimsCommand(), a.reopenCommand(), a.unparkCommand(),
+		a.loopCommand(), a.runCommand(), a.resultsCommand(), a.purgeCommand()}
+}
+
+// claimFlags are shared by claim and run.
+type claimFlags struct {
+	next     string
+	ttl      time.Duration
+	ttlSet   bool
+	takeover bool
+	after    uint64
+	wait     time.Duration
+}
+
+func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
+	flags.DurationVar(&f.wait, "wait", 0, "wait so long for what others hold, or for an item; at most 10m")
+}
+
+// command makes the claim of a key, or of the next item of a pattern.
+func (f *claimFlags) command(wait, confirm time.Duration, keys ...string) *boardpb.Command {
+	var duration *int64
+	if f.ttlSet { // zero is not "unset": the board refuses it
+		ms := f.ttl.Milliseconds()
+		duration = &ms
+	}
+	if f.next != "" {
+		return &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: f.next,
+			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}}}
+	}
+	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}
+	if len(keys) == 1 {
+		op.Key = keys[0]
+	} else {
+		op.Keys = keys
+	}
+	return &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
+}
+
+func (a *app) claimCommand() *cobra.Command {
+	var f claimFlags
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "claim KEY… | claim --next PATTERN", Short: "Take the lease of a key, of several at once, or of the next posted item",
+		Long: "Without --loop a loop is opened for it and its id printed: name it with --loop (or RAFTBOARD_LOOP) in heartbeat,\n" +
+			"complete, fail, release and set. Held by another, done or not ready: exit 4. Nothing to claim: exit 124.\n" +
+			"With --wait it waits for its turn on the board, in the order of arrival, and exits 124 if that does not come.\n" +
+			"Several keys are claimed all or none: the answer names those that something is in the way of.",
+		Examples: [2]string{`raftboard claim claims/build --ttl 30s --wait 5m`, `raftboard claim --next 'claims/*' -o json`},
+		Args:     cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			f.ttlSet = c.Flags().Changed("ttl")
+			if (len(args) > 0) == (f.next != "") {
+				return exitcode.Usagef("raftboard claim KEY, or raftboard claim --next 'claims/*'",
+					"claim needs either KEYs or --next PATTERN")
+			}
+			return a.claim(ctx, args, f)
+		}})
+	c.Flags().StringVar(&f.next, "next", "", "the first posted item of this pattern that is free")
+	c.Flags().DurationVar(&f.ttl, "ttl", 0, "duration of the lease (default: that of the namespace)")
+	c.Flags().BoolVar(&f.takeover, "takeover", false, "end the lease of another loop of yours")
+	c.Flags().Uint64Var(&f.after, "after", 0, "with --next: continue behind this queue position")
+	f.declareWait(c.Flags())
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+// claim opens a loop where none is named, and closes it again unless it holds something.
+func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	c := &claimant{a: a, b: b, flags: f, keys: keys, handsOver: true}
+	switch {
+	case a.g.Loop != "":
+		c.loop = b.AttachLoop(a.g.Loop)
+	case f.ttlSet:
+		c.ttl = cli.LoopTTL(f.ttl)
+	default:
+		c.ttl = cli.LoopTTL(a.defaultLease(ctx, cli.First(keys), f.next))
+	}
+	r, err := c.take(ctx)
+	if err != nil {
+		c.close(ctx)
+		return err
+	}
+	a.g.Loop = c.loop.ID()
+	r.Loop = a.g.Loop
+	if !a.console.Out.Machine() {
+		defer a.console.Suggest("to save partial work: raftboard append YOUR_KEY TEXT --text --for-claim %s --loop %s", cmp.Or(cli.First(keys), r.GetKey()), r.Loop)
+	}
+	if len(keys) > 1 {
+		var all []string
+		for _, one := range r.GetResults() {
+			one.Loop = a.g.Loop
+			a.mentionUnposted(one)
+			all = append(all, claimedText(one))
+		}
+		return a.console.PrintResult(r, strings.Join(all, "\n"))
+	}
+	a.mentionUnposted(r)
+	return a.console.PrintResult(r, claimedText(r))
+}
+
+// mentionUnposted points out a claimed key without an item. It may be meant as a lock, or be a typing error.
+func (a *app) mentionUnposted(grant *boardpb.Result) {
+	if grant.GetVersion() == 0 && !grant.GetRenewed() && !grant.GetValueGone() && !a.console.Out.Machine() {
+		a.console.Warn("note: %s was never posted, or was removed; the claim works as a lock", grant.GetKey())
+	}
+}
+
+// previousText lists the earlier holders of a granted item, with their partial work.
+func previousText(r *boardpb.Result) (text string) {
+	for _, p := range r.GetPrevious() {
+		text += fmt.Sprintf("\nbefore: %s, generation %d, ended by %s", p.GetOwner(), p.GetGeneration(),
+			exitcode.EnumWord(p.GetEndedBy().String(), "ENDED_BY_"))
+		if refs := p.GetPartialRefs(); len(refs) > 0 {
+			text += "\n  partial work: " + strings.Join(refs, " ")
+		}
+		if n := p.GetPartialOmitted(); n > 0 {
+			text += fmt.Sprintf(" (%d more not listed)", n)
+		}
+	}
+	return text
+}
+
+func claimedText(r *boardpb.Result) string {
+	text := fmt.Sprintf("claimed %s  generation %d  ttl %s  loop %s", r.GetKey(), r.GetGeneration(),
+		render.Duration(r.GetDurationMs()), r.GetLoop())
+	if r.GetRenewed() {
+		text += "  renewed"
+	}
+	text += previousText(r)
+	for _, need := range r.GetNeeds() {
+		switch text += "\nneeds: " + need.GetKey(); {
+		case need.GetPurged():
+			text += ", purged"
+		case need.GetResultRef() == "":
+			text += ", no result"
+		default:
+			text += ", result " + need.GetResultRef()
+		}
+	}
+	if version := r.GetPostedVersion(); version > 0 {
+		text += fmt.Sprintf("\ninput: %s@%d; the value below has replaced it", r.GetKey(), version)
+	}
+	if len(r.GetValue()) > 0 {
+		text += "\n" + cli.OneLine(r.GetValue())
+	}
+	return text
+}
+
+func (a *app) heartbeatCommand() *cobra.Command {
+	var lease cli.LeaseFlags
+	var every time.Duration
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "heartbeat KEY", Short: "Renew a lease and its loop",
+		Examples: [2]string{`raftboard heartbeat claims/build --loop $LOOP --gen 2`,
+			`raftboard heartbeat claims/build --loop $LOOP --gen 2 --every 10s`},
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if every < 0 || c.Flags().Changed("every") && every == 0 {
+				return exitcode.Usagef("--every 10s", "--every %v must be above zero", every)
+			}
+			op := &boardpb.Heartbeat{Key: args[0], Generation: lease.Of(args[0]), ExtendMs: cli.GivenMs(c.Flags(), "extend")}
+			return a.heartbeat(ctx, op, every)
+		}})
+	lease.Declare(c.Flags())
+	c.Flags().Duration("extend", 0, "renew for this long (default: the lease's own duration)")
+	c.Flags().DurationVar(&every, "every", 0, "go on renewing until interrupted or refused")
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+func (a *app) heartbeat(ctx context.Context, op *boardpb.Heartbeat, every time.Duration) error {
+	if err := a.remote.FillGenerations(ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: op}}); err != nil {
+		return err
+	}
+	for {
+		r, err := a.remote.ApplyInLoop(ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: op}})
+		if err != nil {
+			return err
+		}
+		text := fmt.Sprintf("renewed %s  generation %d  left %s", op.GetKey(), r.GetGeneration(),
+			render.Duration(r.GetExpiresInMs()))
+		if err := a.console.PrintResult(r, text); err != nil || every == 0 {
+			return err
+		}
+		if err := cli.Pause(ctx, every); err != nil {
+			return err
+		}
+	}
+}
+
+func (a *app) releaseCommand() *cobra.Command {
+	var lease cli.LeaseFlags
+	var force bool
+	var reason string
+	c := cli.Leaf(cli.Verb{Use: "release KEY", Short: "Give a claimed item back unfinished",
+		Long: "--force takes it from whoever holds it: the generation rises, and what the old holder still sends is refused.",
+		Examples: [2]string{`raftboard release claims/build --loop $LOOP --gen 2`,
+			`raftboard release claims/build --force --reason "host is gone"`},
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if force {
+				return a.lease(ctx, "released by force", args[0],
+					&boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: args[0], Reason: reason}}})
+			}
+			if reason != "" {
+				return exitcode.Usagef("raftboard fail KEY --reason …", "--reason goes with --force only")
+			}
+			return a.lease(ctx, "released", args[0],
+				&boardpb.Command{Op: &boardpb.Command_Release{Release: &boardpb.Release{Key: args[0], Generation: lease.Of(args[0])}}})
+		}})
+	lease.Declare(c.Flags())
+	c.Flags().BoolVar(&force, "force", false, "free it whoever holds it (operator)")
+	c.Flags().StringVar(&reason, "reason", "", "with --force: why; shown in the feed")
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+func (a *app) completeCommand() *cobra.Command {
+	var lease cli.LeaseFlags
+	var result, resultsKey string
+	var text bool
+	var cites []string
+	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item, with a result; it can't be claimed again",
+		Examples: [2]string{`raftboard complete claims/build --loop $LOOP --gen 2 --result '{"ok":true}'`,
+			`raftboard complete claims/build --loop $LOOP --gen 2 --result @out.json --results-key results/worker-1/build`},
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			op := &boardpb.Complete{Key: args[0], Generation: lease.Of(args[0]), ResultsKey: resultsKey, Cites: cites}
+			if result != "" {
+				v := cli.ValueFlags{Text: text, Field: "result"}
+				raw, err := v.Read(a.console.In, []string{result})
+				if err != nil {
+					return err
+				}
+				op.Result = raw
+			}
+			return a.lease(ctx, "completed", args[0], &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
+		}})
+	lease.Declare(c.Flags())
+	cli.CiteFlag(c.Flags(), &cites)
+	c.Flags().StringVar(&result, "result", "", "JSON, - or @FILE")
+	c.Flags().StringVar(&resultsKey, "results-key", "", "store the result under this key of yours, in the same commit")
+	c.Flags().BoolVar(&text, "text", false, "the result is text: store it as one JSON string")
+	cli.FromEnv(c.Flags(), "text")
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+func (a *app) failCommand() *cobra.Command {
+	var lease cli.LeaseFlags
+	var reason string
+	var retryAfter time.Duration
+	var park bool
+	c := cli.Leaf(cli.Verb{Use: "fail KEY", Short: "Give a claimed item back because it can't be done (now)",
+		Examples: [2]string{`raftboard fail claims/build --loop $LOOP --gen 2 --reason "no access to the repository"`,
+			`raftboard fail claims/build --loop $LOOP --gen 2 --reason "rate limit" --retry-after 5m`},
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			did := "failed"
+			if park {
+				if retryAfter != 0 {
+					return exitcode.Usagef("leave out one of them", "--park and --retry-after exclude each other")
+				}
+				did = "parked"
+			}
+			return a.lease(ctx, did, args[0], &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: args[0],
+				Generation: lease.Of(args[0]), Reason: reason, RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
+		}})
+	lease.Declare(c.Flags())
+	c.Flags().StringVar(&reason, "reason", "", "why, for whoever claims it next")
+	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "claimable again after this time")
+	c.Flags().BoolVar(&park, "park", false, "take it out of the queue until raftboard unpark")
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+func (a *app) reopenCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "reopen KEY", Short: "Make a finished item claimable again (orchestrator, operator)",
+		Examples: [2]string{`raftboard reopen claims/build`, `raftboard reopen claims/review-api --as orchestrator`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			return a.lease(ctx, "reopened", args[0],
+				&boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: args[0]}}})
+		}})
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+func (a *app) unparkCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Make a parked item claimable again, with all its attempts (orchestrator, supervisor, operator)",
+		Long: "An item is parked when it was claimed as often as max_attempts of its namespace allows and was not completed.\n" +
+			"`fail --park` and `work` park items too. `raftboard claims --parked` lists the parked ones with their reasons.",
+		Examples: [2]string{`raftboard unpark claims/build`, `raftboard unpark claims/review-api --as orchestrator`},
+		Args:     cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			return a.lease(ctx, "unparked", args[0],
+				&boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: args[0]}}})
+		}})
+	c.ValidArgsFunction = a.completer.Claims
+	return c
+}
+
+// lease sends a command about one leased key and prints its answer.
+func (a *app) lease(ctx context.Context, did, key string, cmd *boardpb.Command) error {
+	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
+		return err
+	}
+	send := a.remote.ApplyInLoop
+	if cmd.GetForceRelease() != nil || cmd.GetReopen() != nil || cmd.GetUnpark() != nil {
+		send = a.remote.Apply
+	}
+	r, err := send(ctx, cmd)
+	if err != nil {
+		return err
+	}
+	if r.GetKey() == "" {
+		r.Key = key
+	}
+	text := fmt.Sprintf("%s %s  generation %d  rev %d", did, key, r.GetGeneration(), r.GetRev())
+	if r.GetResultRef() != "" {
+		text += "  result " + r.GetResultRef()
+	}
+	return a.console.PrintResult(r, text)
+}

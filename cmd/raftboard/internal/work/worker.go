@@ -1,0 +1,195 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	// workLease outlasts an election several times, and still frees the items of a killed worker soon.
+	workLease       = 15 * time.Second
+	defaultAttempts = 3
+	// maxJobs catches a slip of the finger before it exhausts the machine's processes.
+	maxJobs = 1024
+)
+
+func (a *app) workerCommand() *cobra.Command {
+	var opts client.WorkOptions
+	var runner job.Runner
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue, several at once",
+		Long: "CMD reads the item on stdin: a JSON string as plain text, any other value as one line of JSON. It has the environment\n" +
+			"of raftboard run. If it exits with 0, its stdout is the result: JSON, or else text without the final newline. Otherwise\n" +
+			"the end of its stderr is the reason, and the item is tried again later, or parked after its last attempt.\n" +
+			"The first Ctrl-C or SIGTERM lets the running commands finish. The second stops them and gives their items back.\n" +
+			"--until-empty also waits for items that are delayed, blocked or held by others. It exits with 0 when all are done,\n" +
+			"with 4 when only parked items and those that need them remain, and with 130 when it is interrupted.",
+		Examples: [2]string{`raftboard work 'claims/*' -j 4 -- ./worker.sh`,
+			`raftboard work 'claims/*' -j 8 --until-empty -- sh -c 'read -r path; sha256sum "$path"'`},
+		Args: cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			switch {
+			case c.ArgsLenAtDash() != 1 || len(args) < 2:
+				return exitcode.Usagef("raftboard work 'claims/*' -- ./worker.sh", "work needs one PATTERN in quotes, then --, then the command")
+			case opts.Concurrency < 1 || opts.Concurrency > maxJobs:
+				return exitcode.Usagef("-j 4; start several workers for more", "--jobs %d is not between 1 and %d", opts.Concurrency, maxJobs)
+			case c.Flags().Changed("retry-after") && (opts.RetryAfter <= 0 || opts.RetryAfter > state.MaxLeaseMs*time.Millisecond):
+				return exitcode.Usagef("--retry-after 1ms retries at once", "--retry-after %v is not between 1ms and 24h", opts.RetryAfter)
+			case opts.Duration < time.Second: // such a lease would be lost again and again
+				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
+			}
+			path, err := exec.LookPath(args[1])
+			if err != nil {
+				return exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
+			}
+			opts.Pattern, runner.Argv = args[0], append([]string{path}, args[2:]...)
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			// This read also refuses a cluster that does not answer. Once the work has begun, it waits for one.
+			described, err := a.remote.Describe(ctx)
+			if err != nil && exitcode.From(err) != exitcode.NotFound { // the first write may create the board
+				return err
+			}
+			if !c.Flags().Changed("max-attempts") {
+				opts.MaxAttempts = attemptsFor(opts.Pattern, described.GetHead().GetSettings())
+			}
+			return a.work(ctx, b, opts, &runner)
+		}})
+	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "how many commands run at once")
+	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit when no item is left that can succeed")
+	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0, "park an item after this many attempts; 0: never (default: the namespace's max_attempts, or 3)")
+	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "the pause before a failed item is tried again (default: 1s, doubling up to 5m)")
+	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "the lease, which is renewed; a crashed machine's items return after this time")
+	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
+	return c
+}
+
+// attemptsFor is the default of --max-attempts. It is never below the max_attempts of a namespace
+// that the pattern reaches, so that the board's own limit decides wherever there is one.
+func attemptsFor(pattern string, settings *boardpb.BoardSettings) uint32 {
+	attempts := uint32(defaultAttempts)
+	wanted, why := state.ParsePattern(pattern)
+	if why != "" { // the first claim refuses it
+		return attempts
+	}
+	for _, ns := range settings.GetNamespaces() {
+		if p, why := state.ParsePattern(ns.GetPattern()); why == "" && p.Overlaps(wanted) {
+			attempts = max(attempts, ns.GetMaxAttempts())
+		}
+	}
+	return attempts
+}
+
+func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, runner *job.Runner) error {
+	guard, stopGuard, err := a.startGuard()
+	if err != nil {
+		return err
+	}
+	defer stopGuard()
+	runner.Guard = guard
+	display := &workDisplay{a: a}
+	aborted, stopSignals := watchWorkerSignals(display.say)
+	defer stopSignals()
+	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
+	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, waiterTTL), cli.ShortestLoop), Label: "work"}
+
+	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
+		guard.WatchLoop(lease.Loop().ID())
+		result, err := a.workOn(itemCtx, lease, runner, display)
+		if errors.Is(err, job.ErrNotStarted) || signalledWithUs(ctx, err) {
+			err = fmt.Errorf("%w: %w", client.ErrStopWork, err)
+		}
+		return client.Done{Result: result}, err
+	})
+	if err == nil && (aborted.Err() != nil || ctx.Err() != nil && opts.UntilEmpty) {
+		err = context.Canceled
+	}
+	return display.finish(err)
+}
+
+// workOn runs the command for one item.
+func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runner, display *workDisplay) ([]byte, error) {
+	// An outage must end the lease before it fails this read, which would count against the item.
+	reading, cancel := context.WithTimeout(ctx, lease.Duration()+a.g.Timeout)
+	defer cancel()
+	input, err := lease.Input(reading)
+	if err != nil {
+		return nil, err
+	}
+	env, cleanUp, err := a.childEnv(lease)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
+	}
+	defer cleanUp()
+	result, err := runner.Run(ctx, input, env, func(line string) { display.say("[" + lease.Key() + "] " + line) })
+	if errors.Is(err, client.ErrLost) {
+		err = leaseLost(lease)
+	}
+	return result, err
+}
+
+// signalledWithUs tells whether a command died of the signal that ends ctx. A service manager sends
+// SIGTERM to all processes at once, and that is no failure of the item.
+func signalledWithUs(ctx context.Context, err error) bool {
+	var exit *job.ExitError
+	if !errors.As(err, &exit) || exit.Status != 128+int(syscall.SIGTERM) && exit.Status != 128+int(syscall.SIGINT) {
+		return false
+	}
+	return cli.Pause(ctx, cli.SameSignal) != nil
+}
+
+// watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends the
+// command's context, which drains. The second one, or SIGHUP, ends aborted. One more ends the process,
+// and the guard then kills the commands.
+func watchWorkerSignals(say func(string)) (aborted context.Context, stop func()) {
+	signals, brokenPipes := make(chan os.Signal, 4), make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	signal.Notify(brokenPipes, syscall.SIGPIPE) // Ctrl-C ends the tee in `work 2>&1 | tee log`, and the drain must go on
+	aborted, abort := context.WithCancel(context.Background())
+	go func() {
+		defer abort()
+		var last time.Time
+		for s := range signals {
+			// The messages get goroutines, because stderr may block and the next signal must still count.
+			switch {
+			case s == syscall.SIGHUP:
+				abort()
+			case time.Since(last) < cli.SameSignal:
+				continue
+			case last.IsZero():
+				go say("draining: the running commands may finish; Ctrl-C again stops them")
+			case aborted.Err() == nil:
+				go say("stopping the commands and giving their items back")
+				abort()
+			default:
+				os.Exit(exitcode.Interrupted)
+			}
+			last = time.Now()
+		}
+	}()
+	return aborted, func() {
+		signal.Stop(signals)
+		signal.Stop(brokenPipes)
+		close(signals)
+	}
+}
