@@ -151,7 +151,10 @@ func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, err
 
 // DialRaft connects to the Raft port of another node.
 func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := w.dial(ctx, addr)
+	// Raft would wait 10 s at a vanished address, while the node may be back under a new one.
+	connecting, cancel := context.WithTimeout(ctx, peerDialWait)
+	defer cancel()
+	conn, err := w.dial(connecting, addr)
 	if err != nil {
 		return nil, err
 	}
