@@ -48,11 +48,12 @@ func TestACallWithoutANameOrWithTwoIsRefused(t *testing.T) {
 	}
 }
 
-func TestAuthOffGrantsEveryRole(t *testing.T) {
+// The backup role adds nothing to operator, and a leader of feature level 1 refuses a forwarded command that has it.
+func TestAuthOffGrantsEveryRoleButBackup(t *testing.T) {
 	actor, _ := withoutAuth.ResolveActor(incoming("a"))
 	for number := range boardpb.Role_name {
-		if role := boardpb.Role(number); role != boardpb.Role_ROLE_UNSPECIFIED && !state.HasRole(actor, role) {
-			t.Errorf("%v is not granted", role)
+		if role := boardpb.Role(number); role != boardpb.Role_ROLE_UNSPECIFIED && state.HasRole(actor, role) == (role == boardpb.Role_ROLE_BACKUP) {
+			t.Errorf("%v is granted: %v", role, state.HasRole(actor, role))
 		}
 	}
 }
