@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
@@ -35,15 +36,17 @@ type BoardFace struct {
 	Logger     hclog.Logger
 }
 
-func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
-	return f.serveSession(stream)
+// admit finds out who makes a unary call, and counts the call against their rate.
+func (f *BoardFace) admit(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
+	actor, refused := f.Auth.ResolveActor(ctx)
+	if refused != nil {
+		return nil, refused
+	}
+	return actor, f.Paces.Take(actor)
 }
 
 func (f *BoardFace) Apply(ctx context.Context, request *wirepb.ApplyRequest) (*wirepb.ApplyResponse, error) {
-	actor, refused := f.Auth.ResolveActor(ctx)
-	if refused == nil {
-		refused = f.Paces.Take(actor)
-	}
+	actor, refused := f.admit(ctx)
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
@@ -58,10 +61,7 @@ func (f *BoardFace) Apply(ctx context.Context, request *wirepb.ApplyRequest) (*w
 }
 
 func (f *BoardFace) Read(ctx context.Context, request *wirepb.ReadRequest) (*wirepb.ReadResponse, error) {
-	actor, refused := f.Auth.ResolveActor(ctx)
-	if refused == nil {
-		refused = f.Paces.Take(actor)
-	}
+	actor, refused := f.admit(ctx)
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}

@@ -76,8 +76,17 @@ func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.
 // onLeader runs an operator's act where it belongs: here if this node leads, else by asking
 // the leader, one hop at most. What was not done is tried again while there is time, since
 // an act may begin with handing the leadership over.
-func (f *ClusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
-	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
+func onLeader[Request, Response any](ctx context.Context, f *ClusterFace,
+	method func(wirepb.ClusterClient, context.Context, Request, ...grpc.CallOption) (Response, error), request Request,
+	here func(context.Context, *node.Node) error) error {
+	actor, err := f.operator(ctx)
+	if err != nil {
+		return err
+	}
+	there := func(ctx context.Context, c wirepb.ClusterClient) error {
+		_, err := method(c, ctx, request)
+		return err
+	}
 	act, _ := grpc.Method(ctx) // which the replicated log does not hold
 	f.Logger.Info("an operator acts on the cluster", "act", act, "by", actor.Principal, "acting_for", actor.ActingFor)
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
@@ -85,7 +94,7 @@ func (f *ClusterFace) onLeader(ctx context.Context, actor *boardpb.Actor,
 	for {
 		err := f.once(ctx, actor, here, there)
 		r := refusal.ResultFromError(err)
-		if r.GetCode() != boardpb.Code_CODE_UNAVAILABLE || r.Proposed != boardpb.Proposed_PROPOSED_NO || r.Field == fieldMajority {
+		if r == nil || !refusal.WasNotDone(r) || r.Field == fieldMajority {
 			return err
 		}
 		// Only the node that was asked first can follow the leadership, so it does the retrying.
@@ -158,64 +167,28 @@ func (f *ClusterFace) once(ctx context.Context, actor *boardpb.Actor,
 }
 
 func (f *ClusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wirepb.AddResponse, error) {
-	actor, err := f.operator(ctx)
-	if err != nil {
-		return nil, err
-	}
 	answer := &wirepb.AddResponse{Message: fmt.Sprintf(
 		"the name %s may be used again: start the node with an empty --data-dir and --join", request.Name)}
-	err = f.onLeader(ctx, actor,
-		func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) },
-		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			_, err = c.Add(ctx, request)
-			return err
-		})
-	return answer, err
+	return answer, onLeader(ctx, f, wirepb.ClusterClient.Add, request,
+		func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) })
 }
 
 func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
-	actor, err := f.operator(ctx)
-	if err != nil {
-		return nil, err
-	}
 	answer := &wirepb.RemoveResponse{Message: fmt.Sprintf("node %s is removed; its data directory is of no more use", request.Id)}
-	err = f.onLeader(ctx, actor,
-		func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, request.Id) },
-		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			_, err = c.Remove(ctx, request)
-			return err
-		})
-	return answer, err
+	return answer, onLeader(ctx, f, wirepb.ClusterClient.Remove, request,
+		func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, request.Id) })
 }
 
 func (f *ClusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest) (*wirepb.PromoteResponse, error) {
-	actor, err := f.operator(ctx)
-	if err != nil {
-		return nil, err
-	}
 	answer := &wirepb.PromoteResponse{Message: fmt.Sprintf("node %s has a vote", request.Id)}
-	err = f.onLeader(ctx, actor,
-		func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) },
-		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			_, err = c.Promote(ctx, request)
-			return err
-		})
-	return answer, err
+	return answer, onLeader(ctx, f, wirepb.ClusterClient.Promote, request,
+		func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) })
 }
 
 func (f *ClusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) (*wirepb.DemoteResponse, error) {
-	actor, err := f.operator(ctx)
-	if err != nil {
-		return nil, err
-	}
 	answer := &wirepb.DemoteResponse{Message: fmt.Sprintf("node %s has no vote any more; it still follows", request.Id)}
-	err = f.onLeader(ctx, actor,
-		func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) },
-		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
-			_, err = c.Demote(ctx, request)
-			return err
-		})
-	return answer, err
+	return answer, onLeader(ctx, f, wirepb.ClusterClient.Demote, request,
+		func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) })
 }
 
 // StepDown hands the leadership over. A transfer may fail; the answer is what happened.
@@ -280,7 +253,7 @@ func (f *ClusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStre
 	if err != nil {
 		return refusal.StatusOf(refusal.ResultOf(err), f.Member.Leader())
 	}
-	defer data.Close()
+	defer func(file io.Closer) { _ = file.Close() }(data) // it was only read
 	// This View is at least as new as the file, so a rise of the level cannot slip between them.
 	if view := n.View(); service.NeedsLevel1(ctx, view) {
 		converted, refused := service.Level1Snapshot(view)

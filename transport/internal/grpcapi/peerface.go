@@ -77,22 +77,8 @@ func (f *PeerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest
 	}
 	p := &forwarded{PeerFace: f, node: n, stream: stream, asks: newAsks()}
 	defer p.asks.end()
-	requests, ended, done := make(chan *wirepb.ForwardRequest), make(chan error, 1), make(chan struct{})
-	defer close(done)
-	go func() {
-		for {
-			request, err := stream.Recv()
-			if err != nil {
-				ended <- err
-				return
-			}
-			select {
-			case requests <- request:
-			case <-done:
-				return
-			}
-		}
-	}()
+	requests, ended := make(chan *wirepb.ForwardRequest), make(chan error, 1)
+	go func() { ended <- receive(stream.Context(), stream.Recv, requests) }()
 	return p.loop(requests, ended)
 }
 

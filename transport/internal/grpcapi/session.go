@@ -48,10 +48,10 @@ type session struct {
 	ready   []*wirepb.SessionResponse     // to be sent
 }
 
-// serveSession answers the calls of one stream until the client ends it, or the server
+// Session answers the calls of one stream until the client ends it, or the server
 // drains: then it says Goodbye, refuses what is new as not done, finishes what runs, and
 // ends when the client has closed its side or the time for finishing is over.
-func (f *BoardFace) serveSession(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
+func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
 	actor, refused := f.Auth.ResolveActor(stream.Context())
 	if refused == nil {
 		refused = f.Sessions.Enter()
@@ -74,16 +74,15 @@ func (f *BoardFace) serveSession(stream grpc.BidiStreamingServer[wirepb.SessionR
 	defer cancel()
 	defer c.leaveAsks()
 	requests, ended := make(chan *wirepb.SessionRequest), make(chan error, 1)
-	go func() { ended <- receiveSession(ctx, stream, requests) }()
+	go func() { ended <- receive(ctx, stream.Recv, requests) }()
 	return c.loop(ctx, requests, ended)
 }
 
-// receiveSession passes requests on until the stream ends; it ends with the handler's
+// receive passes requests on until the stream ends; it ends with the handler's
 // return, which ends the stream.
-func receiveSession(ctx context.Context, stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse],
-	requests chan<- *wirepb.SessionRequest) error {
+func receive[Request any](ctx context.Context, next func() (Request, error), requests chan<- Request) error {
 	for {
-		request, err := stream.Recv()
+		request, err := next()
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -124,12 +125,7 @@ func (b *AddressBook) all() []*boardpb.Node {
 }
 
 func (b *AddressBook) sorted() []*boardpb.Node {
-	list := make([]*boardpb.Node, 0, len(b.nodes))
-	for _, n := range b.nodes {
-		list = append(list, n)
-	}
-	slices.SortFunc(list, func(x, y *boardpb.Node) int { return strings.Compare(x.Id, y.Id) })
-	return list
+	return slices.SortedFunc(maps.Values(b.nodes), func(x, y *boardpb.Node) int { return strings.Compare(x.Id, y.Id) })
 }
 
 // save writes the file. A failure costs only a slower next start, so it is logged.

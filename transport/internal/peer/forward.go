@@ -89,14 +89,11 @@ func NewForwarder(links *Links) *Forwarder { return &Forwarder{links: links} }
 // left this node, and unknown otherwise. leader is the hint the other side gave.
 func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (
 	r *boardpb.Result, leader *wirepb.Leader) {
-	s, err := f.stream(to, term)
-	if err != nil {
-		return refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do"), nil
+	call, refused := f.newCall(to, term, nil)
+	if refused != nil {
+		return refused, nil
 	}
-	call := s.register(nil)
-	if call == nil {
-		return refusal.NotDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do"), nil
-	}
+	s := call.stream
 	defer s.unregister(call)
 	deadline, set := ctx.Deadline()
 	if !set {
@@ -129,24 +126,31 @@ func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boar
 	}
 }
 
+// newCall registers a call on the stream to the leader, or says why there is no such stream.
+func (f *Forwarder) newCall(to string, term uint64, a receiver) (*ForwardCall, *boardpb.Result) {
+	s, err := f.stream(to, term)
+	if err != nil {
+		return nil, refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do")
+	}
+	if call := s.register(a); call != nil {
+		return call, nil
+	}
+	return nil, refusal.NotDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do")
+}
+
 func forwardOf(call *ForwardCall, c *boardpb.Command, deadline time.Time) *wirepb.ForwardRequest {
 	return &wirepb.ForwardRequest{Id: call.id, Command: c, TimeoutMs: max(time.Until(deadline).Milliseconds(), 1)}
 }
 
 // Begin is forward for a receiver, which is told the answer. It returns nil if there is no stream to the leader.
 func (f *Forwarder) Begin(to string, term uint64, c *boardpb.Command, deadline time.Time, a receiver) *ForwardCall {
-	s, err := f.stream(to, term)
-	if err != nil {
-		a.Forwarded(refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do"), nil)
+	call, refused := f.newCall(to, term, a)
+	if refused != nil {
+		a.Forwarded(refused, nil)
 		a.Wake()
 		return nil
 	}
-	call := s.register(a)
-	if call == nil {
-		a.Forwarded(refusal.NotDone(fmt.Sprintf("the link to the leader, node %s, broke", to), "repeat it; any node will do"), nil)
-		a.Wake()
-		return nil
-	}
+	s := call.stream
 	select {
 	case s.out <- outgoing{forwardOf(call, c, deadline), call}:
 	default:

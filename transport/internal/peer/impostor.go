@@ -148,20 +148,13 @@ func (e *Enlistment) KeepAnnounced(ctx context.Context, n *node.Node) error {
 
 // renew says Hello to every other member where it is known to be.
 func (e *Enlistment) renew(ctx context.Context, n *node.Node) {
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
-	defer cancel()
 	var greeting sync.WaitGroup
 	for _, r := range n.View().Cluster().Nodes {
 		if r.Removed || r.Id == e.self.Id {
 			continue
 		}
-		peer, err := e.Links.to(r.Id)
-		if err != nil {
-			continue
-		}
 		greeting.Go(func() {
-			hello, err := peer.Hello(ctx, &wirepb.HelloRequest{
-				ClusterId: e.ClusterID(), To: r.Id, Node: e.self, Timing: timingOf(e.cfg.Timing)})
+			hello, err := e.greetMember(ctx, r.Id)
 			switch {
 			case err != nil:
 			case hello.Refused != "":
@@ -172,6 +165,17 @@ func (e *Enlistment) renew(ctx context.Context, n *node.Node) {
 		})
 	}
 	greeting.Wait()
+}
+
+// greetMember says Hello to a member at its known address.
+func (e *Enlistment) greetMember(ctx context.Context, id string) (*wirepb.HelloResponse, error) {
+	peer, err := e.Links.to(id)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	return peer.Hello(ctx, &wirepb.HelloRequest{ClusterId: e.ClusterID(), To: id, Node: e.self, Timing: timingOf(e.cfg.Timing)})
 }
 
 // sayRefused logs a refusal, and the way back where there is one.

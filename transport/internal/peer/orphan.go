@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"raftboard/node"
+	"raftboard/transport/internal/limits"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -41,9 +42,7 @@ func (l *streamLayer) gone(ctx context.Context, id string) (bool, error) {
 				return true, nil
 			}
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !limits.Pause(ctx, pause) {
 			return false, ctx.Err()
 		}
 	}

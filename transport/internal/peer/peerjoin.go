@@ -180,7 +180,7 @@ func (f *Handler) checkJoin(request *wirepb.JoinRequest) *boardpb.Result {
 // passJoinOn asks the leader, unless another node has passed the call on already.
 func (f *Handler) passJoinOn(ctx context.Context, n *node.Node, request *wirepb.JoinRequest) (*wirepb.JoinResponse, error) {
 	leader, _ := n.Leader()
-	if md, _ := metadata.FromIncomingContext(ctx); len(md.Get(auth.HopHeader)) > 0 || leader == "" || leader == f.member.Self.Id {
+	if auth.PassedOn(ctx) || leader == "" || leader == f.member.Self.Id {
 		return nil, refusal.StatusOf(refusal.NotDone("no leader is known that could let a node in", "repeat it"), f.member.Leader())
 	}
 	peer, err := f.enlist.Links.to(leader)

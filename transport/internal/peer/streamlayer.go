@@ -29,16 +29,8 @@ const (
 // cluster and node ids (P26), in a goroutine of its own, so that a silent caller never
 // holds up Accept.
 type streamLayer struct {
-	id       string
-	listener net.Listener
-	dial     func(ctx context.Context, addr string) (net.Conn, error)
-	take     func(net.Conn) (net.Conn, error)
-	book     *AddressBook
-	hello    func() *wirepb.HelloRequest
-	admit    func(*wirepb.HelloRequest) *wirepb.HelloResponse
-	logger   hclog.Logger
-	lost     func(id string)
-	rejects  rate.Sometimes
+	streamLayerConfig
+	rejects rate.Sometimes
 	// rejected is the reason that was logged last; rejects.Do guards it.
 	rejected struct {
 		why string
@@ -71,13 +63,12 @@ type streamLayerConfig struct {
 
 func newStreamLayer(cfg streamLayerConfig) *streamLayer {
 	l := &streamLayer{
-		id: cfg.id, listener: cfg.listener, dial: cfg.dial, take: cfg.take, book: cfg.book,
-		hello: cfg.hello, admit: cfg.admit, logger: cfg.logger, lost: cfg.lost,
-		rejects:  rate.Sometimes{First: 1, Interval: rejectLogEvery},
-		greeting: make(chan struct{}, maxHandshakes),
-		accepted: make(chan net.Conn),
-		done:     make(chan struct{}),
-		open:     map[*trackedConn]struct{}{},
+		streamLayerConfig: cfg,
+		rejects:           rate.Sometimes{First: 1, Interval: rejectLogEvery},
+		greeting:          make(chan struct{}, maxHandshakes),
+		accepted:          make(chan net.Conn),
+		done:              make(chan struct{}),
+		open:              map[*trackedConn]struct{}{},
 	}
 	l.running.Go(l.listen)
 	return l

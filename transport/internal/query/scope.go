@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -49,31 +50,23 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		below := strings.TrimSuffix(*q.List.Prefix, "/")
 		return keys(below, below+"/**")
 	case *wirepb.ReadRequest_Dump:
-		return keys(everythingIf(q.Dump.Namespace))
+		return keys(cmp.Or(q.Dump.Namespace, "**"))
 	case *wirepb.ReadRequest_Leases:
-		return keys(everythingIf(q.Leases.Pattern))
+		return keys(cmp.Or(q.Leases.Pattern, "**"))
 	case *wirepb.ReadRequest_Search:
-		return keys(everythingIf(q.Search.Pattern))
+		return keys(cmp.Or(q.Search.Pattern, "**"))
 	case *wirepb.ReadRequest_Queue:
 		return keys(q.Queue.Pattern)
 	case *wirepb.ReadRequest_Results:
 		return keys(q.Results.Pattern)
 	case *wirepb.ReadRequest_Diff:
-		return keys(everythingIf(q.Diff.Pattern))
+		return keys(cmp.Or(q.Diff.Pattern, "**"))
 	case *wirepb.ReadRequest_View:
 		return keys(append(slices.Clone(q.View.Subscribe), q.View.Pinned...)...)
 	case *wirepb.ReadRequest_Describe, *wirepb.ReadRequest_LoopStatus:
 		return keys()
 	}
 	return board.Reach{Board: request.Board, Whole: true}
-}
-
-// everythingIf: many queries take no pattern for all there is.
-func everythingIf(pattern string) string {
-	if pattern == "" {
-		return "**"
-	}
-	return pattern
 }
 
 // MayWatch is MayRead for a watch, which asks again with each View.

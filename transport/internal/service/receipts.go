@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -137,11 +138,7 @@ func (r *receipts) flushLoop(ctx context.Context, name, loop string, propose fun
 }
 
 func (r *receipts) send(ctx context.Context, all map[boardID]*reads, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
-	boards := make([]boardID, 0, len(all))
-	for on := range all {
-		boards = append(boards, on)
-	}
-	slices.SortFunc(boards, func(a, b boardID) int {
+	boards := slices.SortedFunc(maps.Keys(all), func(a, b boardID) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.incarnation, b.incarnation))
 	})
 	for _, on := range boards {

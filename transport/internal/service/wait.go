@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,12 +48,7 @@ func (h *heldCalls) hold(of claimOf) *heldCall {
 func (h *heldCalls) letGo(of claimOf, call *heldCall) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	rest := h.calls[of][:0:0]
-	for _, other := range h.calls[of] {
-		if other != call {
-			rest = append(rest, other)
-		}
-	}
+	rest := slices.DeleteFunc(h.calls[of], func(other *heldCall) bool { return other == call })
 	if h.calls[of] = rest; len(rest) == 0 {
 		delete(h.calls, of)
 	}
