@@ -3,7 +3,7 @@ package state
 import boardpb "raftboard/fsm/pb"
 
 // Numbers that change a result are constants here or settings in the log (DESIGN 10);
-// limits of admission are flags at the edge (transport/limits.go). Every node must use
+// limits of admission are flags at the edge (transport.Limits). Every node must use
 // the same ones: to change one is to change the feature level.
 const (
 	Format = 1 // of batches and snapshots
