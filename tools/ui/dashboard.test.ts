@@ -114,7 +114,7 @@ test("the demo shows a failover, and ends on Ctrl-C", async (t) => {
   await button(page, "Unpark claims/f-1").click();
   await confirm(page, "Unparked");
   await see(page, /peak [1-9]/);
-  const term = await eventually(() => /leads term (\d+)/.exec(demoLog)?.[1] ?? assert.fail(demoLog));
+  const term = await eventually(() => /^.*leads term (\d+)/s.exec(demoLog)?.[1] ?? assert.fail(demoLog));
   await follow(page, "Cluster");
   await see(page.locator("td[data-label=Term]"), term);
   assert.ok(demo.kill("SIGINT"), demoLog);
@@ -199,8 +199,10 @@ test("a token from Connect has only its role, and a key scope still has screens"
   await confirm(admin, /TOKEN=rbt_/);
   const token = /rbt_\w+/.exec(await admin.innerText("main"))?.[0];
   const [environment, mcp, , curl] = await admin.locator("pre").allInnerTexts();
-  const script = ["set -e", 'raftboard() { "$UI_BINARY" "$@"; }', environment, mcp, curl].join("\n");
-  await eventually(() => assert.match(String(execSync(script, { stdio: "pipe" })), /compare-pricing/));
+  const terminal = `set -e; raftboard() { "$UI_BINARY" "$@"; }; echo ${operator} >admin.token; export RAFTBOARD_TOKEN_FILE=admin.token`;
+  const script = [terminal, environment, mcp, curl, "raftboard token whoami"].join("\n");
+  await eventually(() => assert.match(String(execSync(script, { stdio: "pipe" })), /compare-pricing.*carol/s));
+  assert.doesNotMatch(readFileSync(".mcp.json", "utf8"), /admin\.token/);
   const page = await open(t, origin, token);
   for (const name of ["Release claims/compare-pricing", "Unpark claims/parse-annual-report", "Settle market"]) {
     assert.ok(await button(page, name).isDisabled(), name);
@@ -244,6 +246,40 @@ test("agents' text stays text, and the policy would stop it otherwise", async (t
   await eventually(() => assert.match(faults.join(), /connect-src/));
 });
 
+test("a proposal hides no text, and its dialog keeps the focus until the screen changes", async (t) => {
+  const { call } = await newBoard("proposal");
+  const local = { note: "a\u202eb\u{e0041}" };
+  await call("phases", { phases: [{ id: "p" }] });
+  await call("phases/p/write", { patch: { note: 1 }, version_read: 0 });
+  await call("phases/p/resolve", { strategy: "escalate", local, version_read: 0, version_seen: 1 });
+  const page = await open(t, "proposal/items");
+  await go(page, "proposal/phases?phase=p");
+  await see(page, /raftboard phase settle .*-b proposal/);
+  await button(page, "Settle p").click();
+  const text = await page.getByLabel("Proposed data").inputValue();
+  assert.match(text, /^[\n -~]+$/);
+  assert.deepEqual(JSON.parse(text), local);
+  await page.getByLabel("Use what").check();
+  await page.getByLabel("Proposed data").fill("[]");
+  await confirm(page, "JSON object");
+  await page.waitForSelector("dialog .primary:focus");
+  await page.goBack();
+  await page.waitForSelector("dialog", { state: "detached" });
+});
+
+test("on a phone, a user with a long name can page through long messages and sign out", async (t) => {
+  const { call } = await newBoard("talk");
+  await call("transcript", { desk: "ops", content: "the oldest" });
+  await Promise.all(numbered("long", 20).map((start) => call("transcript", { desk: "ops", content: start.padEnd(60_000, " word") })));
+  const page = await open(t, "talk/transcript", await createToken("w".repeat(48), "--role observer"), {
+    viewport: { width: 360, height: 860 },
+  });
+  await page.getByRole("link", { name: "Older" }).press("Enter");
+  await see(page, "the oldest");
+  await page.waitForSelector("h1:focus");
+  assert.ok(await button(page, "Sign out").evaluate((b) => b.getBoundingClientRect().right <= innerWidth));
+});
+
 test("screens follow the board", async (t) => {
   const board = await researchBoard("live");
   const page = await open(t, "research/transcript");
@@ -272,15 +308,16 @@ test("screens follow the board", async (t) => {
 });
 
 test("the leader steps down, and the page reports a lost majority and a lost node", async (t) => {
+  const { term } = await api("cluster"); // first, because an election may make the chosen successor the leader
   const page = await open(t, "research/cluster");
   await page.getByRole("button", { name: "Step down" }).click();
-  const { term } = await api("cluster");
   await confirm(page, "Handed the lead");
   await eventually(async () => assert.ok((await api("cluster")).term > term));
   await go(page, "research/now");
   await Promise.all(nodes.slice(1).map(kill));
   await see(page, "cannot reach a leader");
   await see(page, "The node n3 does not answer");
+  await see(await open(t, "research/cluster"), "raftboard recover");
   await kill(nodes[0]);
   await see(page, `The node at ${nodes[0].http} does not answer`);
   assert.ok(await button(page, "Release claims/compare-pricing").isDisabled());

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -32,7 +33,12 @@ func explainKey(q *request, in *struct {
 	reading
 }) (jsonform.Object, error) {
 	got, read, err := q.board.Why(q.ctx, in.Key, q.readOptions(in.reading))
-	return jsonform.Why(read.Rev, in.Key, got, func(command string) string { return command }), err
+	return jsonform.Why(read.Rev, in.Key, got, func(command string) string {
+		if command == "" || q.board.Name() == state.DefaultBoard {
+			return command
+		}
+		return command + " -b " + q.board.Name()
+	}), err
 }
 
 func getDiff(q *request, in *struct {

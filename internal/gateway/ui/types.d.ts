@@ -67,6 +67,7 @@ type Phase = {
 };
 type Conflict = { id: string; phase: string; overlap: string[]; local?: Record<string, unknown>; raised_by: string; time: string };
 type Message = Mark & {
+  desk: string;
   sequence: number;
   parent: number | null;
   author: { id: string; label?: string };

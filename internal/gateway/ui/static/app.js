@@ -83,7 +83,7 @@ async function loadPulse(get) {
 
 /** @param {{onRefused: (reason: string) => void}} props */
 function Dashboard({ onRefused }) {
-  useWindowEvent("hashchange");
+  const navigations = useWindowEvent("hashchange");
   const { board, screen, params } = currentRoute();
   const [question, ask] = useState(/** @type {Question | undefined} */ (undefined));
   const [message, setMessage] = useState("");
@@ -105,6 +105,11 @@ function Dashboard({ onRefused }) {
     if (shownHeading.current !== heading) focusHeading();
     shownHeading.current = heading;
   }, [heading, board]);
+  // A dialog belongs to its screen, and a link such as "Next page" vanishes when it is followed.
+  useLayoutEffect(() => {
+    ask(undefined);
+    if (navigations && document.activeElement === document.body) focusHeading();
+  }, [navigations]);
   useEffect(() => {
     if (message && document.activeElement === document.body) focusHeading();
     const timer = setTimeout(() => setMessage(""), 10000);

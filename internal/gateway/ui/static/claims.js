@@ -14,7 +14,8 @@ const ACTIONS = [
     verb: "Release",
     past: "Released",
     roles: ["operator"],
-    effect: "The holder loses its lease, and the board refuses its later writes. Its process keeps running.",
+    effect:
+      "The holder loses its lease, and the board refuses its later writes. raftboard work stops its command, but other workers may keep running.",
   },
   {
     statuses: ["parked"],

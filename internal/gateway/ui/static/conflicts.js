@@ -1,7 +1,7 @@
 // Conflicts of phases that wait for a supervisor.
 import { parse, post, reader } from "./api.js";
 import { Action } from "./dialog.js";
-import { visible } from "./format.js";
+import { visible, visibleJSON } from "./format.js";
 import { h } from "./third_party/preact.js";
 import { age, badge, html, refLink, table, valueBlock } from "./widgets.js";
 
@@ -18,7 +18,7 @@ async function decision(conflict, session) {
       <label class="choice"><input type="radio" name="choice" value="keep" required />Keep version ${phase.version}</label>
       ${valueBlock(current)}
       <label class="choice"><input type="radio" name="choice" value="data" />Use what ${conflict.raised_by} proposed, with your edits</label>
-      <textarea name="data" aria-label="Proposed data" rows="6" defaultValue=${JSON.stringify(conflict.local ?? {}, null, 2)} />
+      <textarea name="data" aria-label="Proposed data" rows="6" defaultValue=${visibleJSON(conflict.local ?? {})} />
       ${deleted.length > 0 && html`<p class="notice warn">The proposal lacks ${visible(deleted.join(", "))}. Settling deletes no keys.</p>`}`,
     run: async (form) => {
       const choice = form.get("choice") === "keep" ? { keep: true } : { data: parse(String(form.get("data"))) };

@@ -10,6 +10,7 @@ export function Dialog({ question: { title, body, verb, run }, onClose }) {
   const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const confirm = submitting(async (form) => {
+    if (busy) return; // the button stays enabled, or it would lose the focus
     setState({ busy: true });
     try {
       const message = await run?.(form);
@@ -33,7 +34,7 @@ export function Dialog({ question: { title, body, verb, run }, onClose }) {
     }
     <footer>
       <button type="button" onClick=${() => dialog.current?.close()}>${run && !busy && !outdated ? "Cancel" : "Close"}</button>
-      ${run && !outdated && html`<button class="primary" disabled=${busy}>${busy ? "Working…" : verb}</button>`}
+      ${run && !outdated && html`<button class="primary" aria-disabled=${Boolean(busy)}>${busy ? "Working…" : verb}</button>`}
     </footer>
   </form></dialog>`;
 }

@@ -20,9 +20,16 @@ export function bytes(n) {
   return `${number(n / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
+const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u{e0000}-\u{e007f}]/gu;
+
 /** Spells out the characters that would hide or reorder an agent's text. @param {string} text */
-export const visible = (text = "") =>
-  text.replace(/(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u{e0000}-\u{e007f}]/gu, (c) => `\\u{${c.codePointAt(0)?.toString(16)}}`);
+export const visible = (text = "") => text.replace(INVISIBLE, (c) => `\\u{${c.codePointAt(0)?.toString(16)}}`);
+
+/** Spells them out with JSON's own escapes, so that the text still parses to the same value. @param {unknown} value */
+export const visibleJSON = (value) =>
+  JSON.stringify(value, null, 2).replace(INVISIBLE, (c) =>
+    c.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  );
 
 /** @param {unknown} value */
-export const valueText = (value) => visible(typeof value === "string" ? value : JSON.stringify(value, null, 2));
+export const valueText = (value) => (typeof value === "string" || value === undefined ? visible(value) : visibleJSON(value));

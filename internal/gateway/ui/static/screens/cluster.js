@@ -37,6 +37,10 @@ export function ClusterScreen() {
       ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term}</small>`)}
       ${tile("Can lose", plural(cluster.can_lose, "node"), html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
     </div>
+    ${
+      !cluster.leader &&
+      html`<p class="notice warn">Start the nodes that are missing. If most are gone for good, follow "Lost majority" in the manual, or read raftboard recover --help.</p>`
+    }
     ${cluster.warnings.map((warning) => html`<p class="notice warn">${warning}</p>`)}
     ${card(
       "Nodes",

@@ -31,14 +31,17 @@ function snippets({ board, cluster, counts }, secret) {
     ENDPOINTS: cluster?.nodes.map((node) => node.grpc_addr).join(","),
     URL: new URL("..", location.href).href.slice(0, -1),
     BOARD: board,
-    CACERT: tls && "ca.crt",
     TOKEN: authenticated && (secret || "YOUR-TOKEN"),
   };
+  const environment = [
+    ...Object.entries(variables).map(([name, value]) => value && `export RAFTBOARD_${name}=${shellWord(value)}`),
+    tls && `export RAFTBOARD_CACERT="\${RAFTBOARD_CACERT:-ca.crt}"`,
+    // A token file wins over the token, so in an operator's terminal the agent would become an operator.
+    authenticated && "unset RAFTBOARD_TOKEN_FILE RAFTBOARD_CERT RAFTBOARD_KEY_FILE",
+  ];
   const curl = ["curl", tls && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
   return {
-    "First, set the environment": Object.entries(variables)
-      .flatMap(([name, value]) => (value ? `export RAFTBOARD_${name}=${shellWord(value)}` : []))
-      .join("\n"),
+    "First, set the environment": environment.filter(Boolean).join("\n"),
     "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} > .mcp.json   # or codex, cursor, vscode`,
     "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
     HTTP: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,

@@ -12,26 +12,27 @@ const message = (m) => html`<article class="message" key=${m.sequence}>
   <header>
     <b>${m.author.id}</b><small>${visible(m.author.label)} #${m.sequence} · ${age(m.time)}</small>
     ${m.kind !== "chat" && badge(m.kind)}${m.superseded_by && badge("superseded")}${m.archived_by && badge("archived")}
-    ${m.parent && html`<a href=${hrefWith({ thread: m.parent })}>in reply to #${m.parent}</a>`}
-    ${m.replies > 0 && html`<a href=${hrefWith({ thread: m.sequence })}>${m.replies} ${m.replies === 1 ? "reply" : "replies"}</a>`}
+    ${m.parent && html`<a href=${hrefWith({ desk: m.desk, thread: m.parent })}>in reply to #${m.parent}</a>`}
+    ${m.replies > 0 && html`<a href=${hrefWith({ desk: m.desk, thread: m.sequence })}>${m.replies} ${m.replies === 1 ? "reply" : "replies"}</a>`}
   </header>
   ${warnings(m)}${valueBlock(m.content)}
 </article>`;
 
 export function Transcript() {
-  const { desk = "General", thread, before } = useSession().params;
+  const { desk: chosen, thread, before } = useSession().params;
   const on = useChanges({ kind: [...KINDS.messages, "invalidate"] });
   /** @type {Loaded<string[]>} */
   const desks = useLive((get) => allPages(get, "transcript/desks", "desks"), [], { on });
-  /** @type {Loaded<{messages: Message[]}>} */
+  const desk = chosen ?? desks.data?.find((name) => name === "General") ?? desks.data?.[0] ?? "General";
+  /** @type {Loaded<{messages: Message[], truncation: string, oldest_included: number}>} */
   const page = useLive((get) => get("transcript", { desk, thread, before, raw: !thread, window: PAGE }), [desk, thread, before], { on });
   return html`
     <div class="filters">${show(desks, (names) => select("Desk", names, desk, (name) => location.assign(href("transcript", { desk: name }))))}</div>
     ${card(
       thread ? `Thread #${thread}` : "Newest first",
-      show(page, ({ messages }) => [
+      show(page, ({ messages, truncation, oldest_included }) => [
         messages.length ? (thread ? messages : messages.toReversed()).map(message) : empty("There are no messages here."),
-        pager("before", before, messages.length >= PAGE && messages.find((m) => m.sequence !== Number(thread))?.sequence),
+        pager("before", before, truncation !== "none" && oldest_included),
       ]),
       thread && html`<a href=${hrefWith({ thread: "" })}>Back to the desk</a>`,
     )}`;
