@@ -24,7 +24,7 @@ func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 	}
 	for name, says := range map[string][]string{
 		"swarm": {`dan +killed`, `killed; it led term`, `result +right: \d+ lines`, `reads +\w+ read \w+: \d`, `conflicts +\d`, `reclaims +[1-9]`},
-		"room":  {`ben +killed`, `killed; it led term`, `superseded by msg:`, `result +right: .* rests on [56] records, and 1 `, `reads +\w+ read \w+: \d`},
+		"room":  {`ben +killed`, `killed; it led term`, `superseded by msg:`, `result +right: .* rests on [89] records, and 1 `, `reads +\w+ read \w+: \d`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -26,6 +26,7 @@ var (
 )
 
 func commandsIn(text string) (commands []string) {
+	text = strings.ReplaceAll(text, "another raftboard", "") // a process, not a command
 	for _, m := range hintedCommand.FindAllStringSubmatch(text, -1) {
 		commands = append(commands, sampleWords.Replace(m[1]))
 	}

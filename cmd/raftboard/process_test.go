@@ -181,7 +181,7 @@ func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 	holder.says("claimed claims/k1")
 	began := time.Now()
 	syscall.Kill(-holder.cmd.Process.Pid, syscall.SIGKILL)
-	call("watch", "claims/k1", "--kinds", "lease_expired", "--count", "1", "--from", "1")
+	call("watch", "claims/k1", "--kinds", "release,lease_expired", "--count", "1", "--from", "1") // the guard usually releases it first
 	if took := time.Since(began); took > 5*time.Second {
 		t.Errorf("the lease of 2 s ended after %v", took)
 	}

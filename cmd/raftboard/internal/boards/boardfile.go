@@ -192,7 +192,7 @@ func (a *app) replayed(path string) (*state.Board, client.Exported, error) {
 func replayExport(label string, r io.Reader) (*state.Board, client.Exported, error) {
 	bad := func(format string, args ...any) error {
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: label + ": " + fmt.Sprintf(format, args...),
-			Hint: "raftboard board snapshot NAME --to FILE makes a new one; a file of all boards is for raftboard snapshot restore"}
+			Hint: "raftboard board snapshot NAME --to FILE makes a new one; a file of all boards is for raftboard snapshot restore FILE"}
 	}
 	fold := state.NewReplay()
 	head, err := client.ReadExport(r, fold.Take)

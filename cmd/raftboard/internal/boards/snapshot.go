@@ -122,7 +122,7 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 
 func noSnapshot(path string, err error) error {
 	return &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s is no whole snapshot: %v", userfile.Label(path), err),
-		Hint: "raftboard snapshot save FILE makes a new one; the file of one board is for raftboard board import"}
+		Hint: "raftboard snapshot save FILE makes a new one; the file of one board is for raftboard board import FILE"}
 }
 
 func (t *boardTally) count(r *boardpb.SnapshotRecord) {

@@ -103,7 +103,7 @@ func (c *backlogCheck) room(ctx context.Context, items []*boardpb.Item) error {
 			break
 		}
 	}
-	advice := "raftboard purge -b " + c.board.Name() + " removes finished items; with keep_done and running workers, --wait 10m posts as room appears"
+	advice := "raftboard purge -b " + c.board.Name() + " PATTERN --state done removes finished items; with keep_done and running workers, --wait 10m posts as room appears"
 	if wanted := c.used + need + growth; wanted < state.MaxBoardBytes && limit < state.MaxBoardBytes {
 		advice = fmt.Sprintf("raftboard board settings -b %s max_board_bytes=%d raises the limit; %s", c.board.Name(), min(2*wanted, state.MaxBoardBytes), advice)
 	}
