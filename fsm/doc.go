@@ -22,10 +22,10 @@
 // nodes with one log and different states would be worse than a node that stops.
 //
 // An old log must replay as it ran, so a new rule applies only from the entry that raises the
-// cluster's feature level. level.go says which level a command needs.
+// cluster's feature level. An operation's descriptor in fsm/board says which level it needs.
 //
-// The files: fsm.go fits step to raft, decode.go reads its entries, step.go is the order of checks and the language
-// of a board, cluster.go the language of the cluster, snapshot.go the snapshot's form,
+// The files: fsm.go fits step to raft, decode.go reads its entries, step.go has the stages of a command
+// on a board, cluster.go those of a command of the cluster, snapshot.go the snapshot's form,
 // feed.go wakes readers. The operations are in fsm/board and fsm/phase, what is stored in
 // fsm/state, the messages in fsm/pb, and what an agent is shown in fsm/view. The stories in
 // testdata are the specification: read them first.

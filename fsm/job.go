@@ -18,7 +18,7 @@ func (m *machine) advanceJob(tick *boardpb.Tick) {
 		board.PrepareJob(s)
 		return
 	}
-	if r := m.manage(j.Command); !r.RunsAsJob() {
+	if r := board.Manage(s, j.Command); !r.RunsAsJob() {
 		m.remember(j.Command, r, s.BodyHash(j.Command))
 		r.TMs, r.WallMs = s.T(), s.Wall()
 		s.EndJob(board.Explain(r))

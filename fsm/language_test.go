@@ -34,9 +34,21 @@ func withArm(arm protoreflect.FieldDescriptor, a *boardpb.Actor) *boardpb.Comman
 	return c
 }
 
-// Adding an operation touches three places (DESIGN 12): the protocol, its case, a script.
-// This test fails for an arm without a case, without a decision on who may use it, and
-// without a line in a script.
+// pinnedArms are the operations whose role, surface and hooks this file states a second time, because a change
+// would replay old logs differently. A new operation needs no line here: its descriptor decides.
+func pinnedArms() []protoreflect.FieldDescriptor {
+	pinned := permissions()
+	return slices.DeleteFunc(arms(), func(arm protoreflect.FieldDescriptor) bool { return pinned[string(arm.Name())] == "" })
+}
+
+func TestANewOperationNeedsAFeatureLevel(t *testing.T) {
+	pinned := pinnedArms()
+	for _, arm := range arms() {
+		if !slices.Contains(pinned, arm) && RequiredLevel(withArm(arm, everyRole())) == 1 {
+			t.Errorf("%s: set level in its descriptor, or an old node will stop at it", arm.Name())
+		}
+	}
+}
 
 func TestEveryOperationHasACaseInStep(t *testing.T) {
 	for _, arm := range arms() {
@@ -55,7 +67,7 @@ func TestEveryOperationHasACaseInStep(t *testing.T) {
 			case c.GetLead() != nil:
 				m.lead(1, c, c.GetLead())
 			case c.Board == "":
-				m.manage(c)
+				board.Manage(m.state, c)
 			default:
 				dispatch(m.state.BeginTxn(c.Board, c), c)
 			}
@@ -102,12 +114,8 @@ func permissions() map[string]string {
 
 func TestEveryOperationIsPermittedToTheRightRolesOnly(t *testing.T) {
 	decided := permissions()
-	for _, arm := range arms() {
-		want, ok := decided[string(arm.Name())]
-		if !ok {
-			t.Errorf("%s: nobody decided who may use it", arm.Name())
-			continue
-		}
+	for _, arm := range pinnedArms() {
+		want := decided[string(arm.Name())]
 		for role := boardpb.Role_ROLE_WORKER; role <= boardpb.Role_ROLE_OBSERVER; role++ {
 			name := strings.ToLower(strings.TrimPrefix(role.String(), "ROLE_"))
 			may := want == "any" && role != boardpb.Role_ROLE_OBSERVER || strings.Contains(want, name)
@@ -207,7 +215,7 @@ func TestEveryOperationBelongsToASurfaceThatABoardCanBeWithout(t *testing.T) {
 	schema, _ := state.CompileSchema(settings.Namespaces)
 	s := state.New()
 	s.CreateBoard("default", "b-1", settings, schema)
-	for _, arm := range arms() {
+	for _, arm := range pinnedArms() {
 		c := withArm(arm, everyRole())
 		if c.Board == "" {
 			continue
@@ -225,7 +233,7 @@ func TestHooksAreAskedAboutEveryOperationThatSaysSomething(t *testing.T) {
 	silent := strings.Fields(`loop_open loop_keepalive loop_close execution_begin report_conflict receipts
 		claim claim_next heartbeat release reopen unpark wait_cancel phase_lock phase_renew phase_unlock phase_complete phase_reopen
 		commit_delta note_present drop_conversation import_watermarks file_view file_notice file_instructions file_wait member_start`)
-	for _, arm := range arms() {
+	for _, arm := range pinnedArms() {
 		c := withArm(arm, everyRole())
 		if says := board.Says(c); says != (c.Board != "" && !slices.Contains(silent, string(arm.Name()))) {
 			t.Errorf("%s: hooks are asked is %v", arm.Name(), says)

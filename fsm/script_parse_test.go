@@ -246,6 +246,8 @@ func (c *call) done() error {
 func (s *script) operation(cmd *boardpb.Command, c *call) {
 	verb := c.word("verb")
 	switch verb {
+	case "op":
+		protoOperation(cmd, c)
 	case "lead":
 		cmd.Op = &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: c.word("node"), Resumed: c.flag("resumed")}}
 	case "tick":

@@ -335,9 +335,9 @@ func (s *script) identify(cmd *boardpb.Command, c *call) {
 	}
 }
 
+// isCluster asks Check, which refuses an operation of the cluster that is sent to a board.
 func isCluster(c *boardpb.Command) bool {
-	n := c.ProtoReflect().WhichOneof(c.ProtoReflect().Descriptor().Oneofs().ByName("op")).Number()
-	return n < 40
+	return strings.Contains(board.Check(&boardpb.Command{Board: "/", Actor: systemActor(), Op: c.Op}).Message, "belongs to the cluster")
 }
 
 // loopID is the id of a loop the script named, or the text itself for one that never was.

@@ -14,7 +14,7 @@ func (s *script) txn(c *call) *boardpb.Txn {
 		if part.flag("?") {
 			out.Guards = append(out.Guards, guard(part))
 		} else {
-			out.Ops = append(out.Ops, s.txnOperation(part.word("verb"), part))
+			out.Ops = append(out.Ops, s.txnOperation(part))
 		}
 		if err := part.done(); err != nil {
 			c.fail("%v", err)
@@ -24,34 +24,14 @@ func (s *script) txn(c *call) *boardpb.Txn {
 }
 
 // txnOperation reads one operation of a txn as it would be read by itself.
-func (s *script) txnOperation(verb string, c *call) *boardpb.TxnOp {
-	if op := plain(verb, c); op != nil {
-		return txnOp(op)
+func (s *script) txnOperation(c *call) *boardpb.TxnOp {
+	one, member := &boardpb.Command{}, &boardpb.TxnOp{}
+	if s.operation(one, c); one.Op != nil {
+		if arm := member.ProtoReflect().Descriptor().Fields().ByName(armOf(one).Name()); arm != nil {
+			member.ProtoReflect().Set(arm, one.ProtoReflect().Get(armOf(one)))
+		}
 	}
-	if verb == "phase.write" {
-		return txnOp(phaseWrite(c))
-	}
-	one := &boardpb.Command{}
-	if !s.transcriptOperation(one, verb, c) {
-		fileOperation(one, verb, c)
-	}
-	switch o := one.Op.(type) {
-	case *boardpb.Command_Post:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Post{Post: o.Post}}
-	case *boardpb.Command_FileCreate:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_FileCreate{FileCreate: o.FileCreate}}
-	case *boardpb.Command_FileStrReplace:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_FileStrReplace{FileStrReplace: o.FileStrReplace}}
-	case *boardpb.Command_FileInsert:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_FileInsert{FileInsert: o.FileInsert}}
-	case *boardpb.Command_FileAppend:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_FileAppend{FileAppend: o.FileAppend}}
-	case *boardpb.Command_FileDelete:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_FileDelete{FileDelete: o.FileDelete}}
-	case *boardpb.Command_FileRename:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_FileRename{FileRename: o.FileRename}}
-	}
-	return &boardpb.TxnOp{}
+	return member
 }
 
 func guard(c *call) *boardpb.Guard {
@@ -67,26 +47,4 @@ func guard(c *call) *boardpb.Guard {
 	}
 	c.fail("no such guard")
 	return &boardpb.Guard{}
-}
-
-func txnOp(op any) *boardpb.TxnOp {
-	switch o := op.(type) {
-	case *boardpb.Set:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: o}}
-	case *boardpb.Append:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Append{Append: o}}
-	case *boardpb.Delete:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Delete{Delete: o}}
-	case *boardpb.Claim:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Claim{Claim: o}}
-	case *boardpb.Release:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Release{Release: o}}
-	case *boardpb.Complete:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Complete{Complete: o}}
-	case *boardpb.Fail:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_Fail{Fail: o}}
-	case *boardpb.PhaseWrite:
-		return &boardpb.TxnOp{Op: &boardpb.TxnOp_PhaseWrite{PhaseWrite: o}}
-	}
-	return &boardpb.TxnOp{}
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
@@ -49,21 +50,31 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 		return nil, fmt.Errorf("the cluster rises to feature level %d, and this binary knows %d: upgrade it", level, MaxLevel)
 	}
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
-	var r *boardpb.Result
+	return m.deliver(m.run(stamp, c)), nil
+}
+
+// run takes a command through the stages that all commands share.
+func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result {
 	if lead := c.GetLead(); lead != nil {
-		r = m.lead(stamp.Term, c, lead) // nothing expires before the new leadership's grace is known
-	} else if r = CheckLevel(c, m.state.Cluster().Level); r == nil {
-		m.expire(c)
-		if c.Board == state.ClusterBoard {
-			r = m.onCluster(c)
-		} else {
-			r = m.onBoard(c)
-			m.introduce(c, r)
-		}
+		return m.lead(stamp.Term, c, lead) // nothing expires before the new leadership's grace is known
 	}
+	if r := CheckLevel(c, m.state.Cluster().Level); r != nil {
+		return r
+	}
+	m.expire(c)
+	if c.Board == state.ClusterBoard {
+		return m.onCluster(c)
+	}
+	r := m.onBoard(c)
+	m.introduce(c, r)
+	return r
+}
+
+// deliver completes an answer for whoever waits for it, or returns nil if nobody does.
+func (m *machine) deliver(r *boardpb.Result) *boardpb.Result {
 	if m.alone && !m.traced {
 		m.state.ReuseResults()
-		return nil, nil
+		return nil
 	}
 	r.TMs, r.WallMs = m.state.T(), m.state.Wall()
 	if r.Outcome == boardpb.Outcome_OUTCOME_HELD && m.state.AtLevel(state.Level2) {
@@ -76,7 +87,7 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 	} else {
 		m.state.LeaveResults()
 	}
-	return r, nil
+	return r
 }
 
 // expire ends what is due: what the command names, then a bounded number of others in
@@ -255,16 +266,8 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	if r := board.Check(c); r != nil {
 		return r
 	}
-	if r = board.Offered(x); r == nil {
-		r = board.Permit(c)
-	}
-	if r == nil {
-		r = board.Open(x)
-	}
-	if r == nil {
-		r = board.Outdated(x)
-	}
-	if r == nil {
+	// These stages change nothing, and the first one that objects gives the answer.
+	if r = cmp.Or(board.Offered(x), board.Permit(c), board.Open(x), board.Outdated(x)); r == nil {
 		r = board.Hooked(c, dispatch(x, c))
 	}
 	if !board.Took(c, r) {
@@ -279,64 +282,25 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	return r
 }
 
-// dispatch lists the language of a board: one line per operation.
+// dispatch finds the package that has the operation's function, and runs it.
 func dispatch(x *state.Txn, c *boardpb.Command) *boardpb.Result {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_LoopOpen:
-		return board.LoopOpen(x, o.LoopOpen)
-	case *boardpb.Command_LoopKeepalive:
-		return board.LoopKeepalive(x, o.LoopKeepalive)
-	case *boardpb.Command_LoopClose:
-		return board.LoopClose(x, o.LoopClose)
-	case *boardpb.Command_Set:
-		return board.Set(x, o.Set)
-	case *boardpb.Command_Append:
-		return board.Append(x, o.Append)
-	case *boardpb.Command_Delete:
-		return board.Delete(x, o.Delete)
-	case *boardpb.Command_Txn:
-		return board.Txn(x, o.Txn, inTxn)
-	case *boardpb.Command_ReportConflict:
-		return board.ReportConflict(x, o.ReportConflict)
-	case *boardpb.Command_Invalidate:
-		return board.Invalidate(x, o.Invalidate)
-	case *boardpb.Command_Receipts:
-		return board.Receipts(x, o.Receipts)
-	case *boardpb.Command_Claim:
-		return board.Claim(x, o.Claim)
-	case *boardpb.Command_WaitCancel:
-		return board.WaitCancel(x, o.WaitCancel)
-	case *boardpb.Command_ClaimNext:
-		return board.ClaimNext(x, o.ClaimNext)
-	case *boardpb.Command_Heartbeat:
-		return board.Heartbeat(x, o.Heartbeat)
-	case *boardpb.Command_Release:
-		return board.Release(x, o.Release)
-	case *boardpb.Command_Complete:
-		return board.Complete(x, o.Complete)
-	case *boardpb.Command_Fail:
-		return board.Fail(x, o.Fail)
-	case *boardpb.Command_Enqueue:
-		return board.Enqueue(x, o.Enqueue)
-	case *boardpb.Command_Purge:
-		return board.Purge(x, o.Purge)
-	case *boardpb.Command_Reopen:
-		return board.Reopen(x, o.Reopen)
-	case *boardpb.Command_Unpark:
-		return board.Unpark(x, o.Unpark)
-	case *boardpb.Command_ForceRelease:
-		return board.ForceRelease(x, o.ForceRelease)
+	if o := c.GetTxn(); o != nil {
+		return board.Txn(x, o, inTxn)
 	}
-	if r := phase.Apply(x, c); r != nil {
-		return r
-	}
-	if r := transcript.Apply(x, c); r != nil {
-		return r
-	}
-	if r := files.Apply(x, c); r != nil {
+	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply); r != nil {
 		return r
 	}
 	panic(fmt.Sprintf("fsm: no case for %T", c.Op))
+}
+
+// firstAnswer runs stages in order until one of them answers.
+func firstAnswer(x *state.Txn, c *boardpb.Command, stages ...func(*state.Txn, *boardpb.Command) *boardpb.Result) *boardpb.Result {
+	for _, stage := range stages {
+		if r := stage(x, c); r != nil {
+			return r
+		}
+	}
+	return nil
 }
 
 // inTxn runs an operation of a txn that is not of keys and leases; it is nil for one that is.
@@ -345,11 +309,7 @@ func inTxn(x *state.Txn, op *boardpb.TxnOp) (r *boardpb.Result) {
 	if one == nil {
 		return phase.InTxn(x, op)
 	}
-	x.As(one, func() {
-		if r = transcript.Apply(x, one); r == nil {
-			r = files.InTxn(x, one)
-		}
-	})
+	x.As(one, func() { r = firstAnswer(x, one, transcript.Apply, files.InTxn) })
 	return r
 }
 

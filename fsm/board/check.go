@@ -15,155 +15,14 @@ import (
 // (SPEC F-20, F-21). It is pure, so a node may answer before the log, and applying comes
 // to the same answer. It returns nil for a command that is well formed.
 func Check(c *boardpb.Command) *boardpb.Result {
-	if r := checkEnvelope(c); r != nil {
+	op, o := operationOf(c.Op)
+	if r := checkEnvelope(c, op); r != nil {
 		return r
 	}
-	switch o := c.Op.(type) {
-	case *boardpb.Command_ClusterSet:
-		if g := o.ClusterSet.GraceMs; g != nil && (*g < 0 || *g > state.MaxGraceMs) {
-			return bad("grace_ms", "%d ms; 0 to %d", *g, state.MaxGraceMs)
-		}
-	case *boardpb.Command_BoardCreate:
-		return checkBoard(o.BoardCreate.Name, o.BoardCreate.Settings, false)
-	case *boardpb.Command_BoardSet:
-		return checkBoard(o.BoardSet.Name, o.BoardSet.Settings, true)
-	case *boardpb.Command_BoardCompact:
-		return checkBoard(o.BoardCompact.Name, nil, false)
-	case *boardpb.Command_BoardFork:
-		return firstBad(checkNamed("from", o.BoardFork.From), checkBoard(o.BoardFork.Name, nil, false))
-	case *boardpb.Command_BoardClose:
-		return checkBoard(o.BoardClose.Name, nil, false)
-	case *boardpb.Command_RestorePart:
-		return checkPart(o.RestorePart)
-	case *boardpb.Command_BoardRestore:
-		return firstBad(checkNamed("name", o.BoardRestore.Name), checkRestore(o.BoardRestore))
-	case *boardpb.Command_BoardDelete:
-		return checkBoard(o.BoardDelete.Name, nil, false)
-	case *boardpb.Command_CredentialPut:
-		return checkCredential(o.CredentialPut)
-	case *boardpb.Command_ForgetLanes:
-		return checkForgetLanes(o.ForgetLanes)
-	case *boardpb.Command_LoopOpen:
-		return checkOpen(o.LoopOpen)
-	case *boardpb.Command_LoopKeepalive:
-		return checkKeepalive(o.LoopKeepalive)
-	case *boardpb.Command_Txn:
-		return checkTxn(c, o.Txn)
-	case *boardpb.Command_ExecutionBegin:
-		if why := state.CheckPhaseID(o.ExecutionBegin.Id); why != "" {
-			return bad("id", "execution %+q: the id %s", clip(o.ExecutionBegin.Id), why)
-		}
-	case *boardpb.Command_ReportConflict:
-		return checkKey(o.ReportConflict.Key)
-	case *boardpb.Command_ClaimNext:
-		if _, why := state.ParsePattern(o.ClaimNext.Pattern); why != "" {
-			return bad("pattern", "pattern %+q: %s", o.ClaimNext.Pattern, why)
-		}
-		return firstBad(checkDuration("duration_ms", o.ClaimNext.DurationMs), checkWait(c, o.ClaimNext.WaitMs, state.MaxWaitMs),
-			checkConfirm(o.ClaimNext.ConfirmMs, o.ClaimNext.WaitMs))
-	case *boardpb.Command_Claim:
-		return firstBad(checkOp(o.Claim), checkWait(c, o.Claim.WaitMs, state.MaxWaitMs))
-	case *boardpb.Command_WaitCancel:
-		if (o.WaitCancel.Seq > 0) == (o.WaitCancel.IdempotencyKey != "") {
-			return bad("seq", "either the seq or the idempotency key of a claim that waits")
-		}
-	case *boardpb.Command_Invalidate:
-		_, r := parseRef("ref", o.Invalidate.Ref)
-		return firstBad(r, checkText("reason", o.Invalidate.Reason, state.MaxText))
-	case *boardpb.Command_Receipts:
-		return checkReceipts(o.Receipts)
-	case *boardpb.Command_Enqueue:
-		return checkEnqueue(o.Enqueue)
-	case *boardpb.Command_Purge:
-		return checkPurge(o.Purge)
-	case *boardpb.Command_Reopen:
-		return checkKey(o.Reopen.Key)
-	case *boardpb.Command_Unpark:
-		return checkKey(o.Unpark.Key)
-	case *boardpb.Command_ForceRelease:
-		return firstBad(checkKey(o.ForceRelease.Key), checkText("reason", o.ForceRelease.Reason, state.MaxText))
-	case *boardpb.Command_Heartbeat:
-		return firstBad(checkKey(o.Heartbeat.Key), checkDuration("extend_ms", o.Heartbeat.ExtendMs))
-	default:
-		return firstBad(checkPhaseOp(c), checkTranscriptOp(c), checkFileOp(c), checkOp(plainOp(c)))
-	}
-	return nil
+	return firstBad(op.check(o), op.checkWith(c, o))
 }
 
-// plainOp returns the operations that may also stand in a txn, or nil.
-func plainOp(c *boardpb.Command) any {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_Set:
-		return o.Set
-	case *boardpb.Command_Append:
-		return o.Append
-	case *boardpb.Command_Delete:
-		return o.Delete
-	case *boardpb.Command_Claim:
-		return o.Claim
-	case *boardpb.Command_Release:
-		return o.Release
-	case *boardpb.Command_Complete:
-		return o.Complete
-	case *boardpb.Command_Fail:
-		return o.Fail
-	}
-	return nil
-}
-
-func txnOp(o *boardpb.TxnOp) any {
-	switch o := o.GetOp().(type) {
-	case *boardpb.TxnOp_Set:
-		return o.Set
-	case *boardpb.TxnOp_Append:
-		return o.Append
-	case *boardpb.TxnOp_Delete:
-		return o.Delete
-	case *boardpb.TxnOp_Claim:
-		return o.Claim
-	case *boardpb.TxnOp_Release:
-		return o.Release
-	case *boardpb.TxnOp_Complete:
-		return o.Complete
-	case *boardpb.TxnOp_Fail:
-		return o.Fail
-	case *boardpb.TxnOp_PhaseWrite:
-		return o.PhaseWrite
-	}
-	return nil
-}
-
-func checkOp(op any) *boardpb.Result {
-	switch o := op.(type) {
-	case *boardpb.PhaseWrite:
-		return firstBad(checkPhaseID("phase", o.Phase), checkPhaseWrite(o))
-	case *boardpb.Set:
-		if o.Overwrite && o.IfVersion != 0 {
-			return bad("if_version", "either a version or overwrite")
-		}
-		return firstBad(checkKey(o.Key), checkValue("value", o.Value), checkText("source", o.Source, state.MaxText), checkSummary(o.Summary),
-			checkRef("for_claim", o.ForClaim), checkRef("fence", o.Fence), checkCites(o.Cites))
-	case *boardpb.Append:
-		return firstBad(checkKey(o.Key), checkValue("value", o.Value), checkText("source", o.Source, state.MaxText), checkSummary(o.Summary),
-			checkRef("for_claim", o.ForClaim), checkRef("fence", o.Fence), checkCites(o.Cites))
-	case *boardpb.Delete:
-		return checkKey(o.Key)
-	case *boardpb.Claim:
-		return firstBad(checkKeys(o), checkDuration("duration_ms", o.DurationMs), checkConfirm(o.ConfirmMs, o.WaitMs))
-	case *boardpb.Release:
-		return checkKey(o.Key)
-	case *boardpb.Complete:
-		return checkComplete(o)
-	case *boardpb.Fail:
-		if o.RetryAfterMs < 0 || o.RetryAfterMs > state.MaxLeaseMs {
-			return bad("retry_after_ms", "%d ms; 0 to %d", o.RetryAfterMs, state.MaxLeaseMs)
-		}
-		return firstBad(checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
-	}
-	return nil
-}
-
-func checkEnvelope(c *boardpb.Command) *boardpb.Result {
+func checkEnvelope(c *boardpb.Command, op *descriptor) *boardpb.Result {
 	switch {
 	case c.Actor.GetPrincipal() == "":
 		return &boardpb.Result{Code: boardpb.Code_CODE_UNAUTHENTICATED, Message: "the command has no author"}
@@ -178,7 +37,7 @@ func checkEnvelope(c *boardpb.Command) *boardpb.Result {
 	case len(c.Loop) > state.MaxOpaque || len(c.Incarnation) > state.MaxOpaque:
 		return bad("loop", "longer than any id")
 	}
-	cluster := isClusterOp(c)
+	cluster := op.cluster
 	switch {
 	case cluster && c.Board != state.ClusterBoard:
 		return bad("board", "this operation belongs to the cluster, not to a board")
@@ -186,7 +45,7 @@ func checkEnvelope(c *boardpb.Command) *boardpb.Result {
 		return bad("loop", "a command of the cluster has no loop; use an idempotency key")
 	case !cluster && c.Board == state.ClusterBoard:
 		return bad("board", "no board was named")
-	case !cluster && needsLoop(c) && c.Loop == "":
+	case !cluster && c.Loop == "" && (op.has(needsLoop) || claimsInTxn(c)):
 		return bad("loop", "a claim belongs to a loop: open one first")
 	}
 	if !cluster {
@@ -197,39 +56,7 @@ func checkEnvelope(c *boardpb.Command) *boardpb.Result {
 	return checkText("call_id", c.CallId, state.MaxOpaque)
 }
 
-func isClusterOp(c *boardpb.Command) bool {
-	switch c.Op.(type) {
-	case *boardpb.Command_Lead, *boardpb.Command_Tick, *boardpb.Command_Level, *boardpb.Command_NodePut,
-		*boardpb.Command_NodeDrop, *boardpb.Command_ClusterSet, *boardpb.Command_BoardCreate,
-		*boardpb.Command_BoardSet, *boardpb.Command_BoardCompact, *boardpb.Command_BoardDelete,
-		*boardpb.Command_BoardClose, *boardpb.Command_BoardFork, *boardpb.Command_RestorePart, *boardpb.Command_BoardRestore,
-		*boardpb.Command_CredentialPut, *boardpb.Command_CredentialRevoke, *boardpb.Command_ForgetLanes:
-		return true
-	}
-	return false
-}
-
-// needsLoop: whatever makes or uses a lease has a holder, and a holder is a loop.
-func needsLoop(c *boardpb.Command) bool {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext, *boardpb.Command_Heartbeat,
-		*boardpb.Command_Release, *boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_WaitCancel,
-		*boardpb.Command_PhaseLock, *boardpb.Command_PhaseRenew, *boardpb.Command_PhaseUnlock:
-		return true
-	case *boardpb.Command_Txn:
-		for _, op := range o.Txn.Ops {
-			if _, claims := op.Op.(*boardpb.TxnOp_Claim); claims {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func checkBoard(name string, settings *boardpb.BoardSettings, required bool) *boardpb.Result {
-	if r := checkNamed("name", name); r != nil {
-		return r
-	}
+func checkSettings(settings *boardpb.BoardSettings, required bool) *boardpb.Result {
 	if settings == nil {
 		if required {
 			return bad("settings", "none given")
@@ -300,8 +127,8 @@ func checkTxn(c *boardpb.Command, o *boardpb.Txn) *boardpb.Result {
 		}
 	}
 	for i, o := range o.Ops {
-		op, one := txnOp(o), Alone(c, o)
-		if op == nil && one == nil {
+		op, member := operationOf(o.GetOp())
+		if op == noOp {
 			return bad(fmt.Sprintf("ops/%d", i), "names no operation")
 		}
 		if len(o.GetClaim().GetKeys()) > 0 {
@@ -313,11 +140,7 @@ func checkTxn(c *boardpb.Command, o *boardpb.Txn) *boardpb.Result {
 		if o.GetAppend().GetUnique() {
 			return bad(fmt.Sprintf("ops/%d/unique", i), "only an append by itself can be unique")
 		}
-		r := checkOp(op)
-		if one != nil {
-			r = firstBad(checkTranscriptOp(one), checkFileOp(one))
-		}
-		if r != nil {
+		if r := firstBad(op.check(member), op.checkWith(c, member)); r != nil {
 			r.Field = fmt.Sprintf("ops/%d/%s", i, r.Field)
 			return r
 		}

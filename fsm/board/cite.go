@@ -7,6 +7,13 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operation invalidate.
+var invalidateOp = newOp(operation[*boardpb.Invalidate]{role: writers, flags: says, apply: Invalidate,
+	check: func(o *boardpb.Invalidate) *boardpb.Result {
+		_, r := parseRef("ref", o.Ref)
+		return firstBad(r, checkText("reason", o.Reason, state.MaxText))
+	}})
+
 // checkCites looks at the shape of citations (SPEC F-29).
 func checkCites(cites []string) *boardpb.Result {
 	if n := len(cites); n > state.MaxCites {

@@ -10,6 +10,15 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operations on credentials.
+var (
+	credentialPutOp = newOp(operation[*boardpb.CredentialPut]{role: operators, check: checkCredential, manage: CredentialPut,
+		usesLevel2: func(o *boardpb.CredentialPut) bool {
+			return slices.Contains(o.GetCredential().GetRoles(), boardpb.Role_ROLE_BACKUP)
+		}})
+	credentialRevokeOp = newOp(operation[*boardpb.CredentialRevoke]{role: operators, manage: CredentialRevoke})
+)
+
 // CredentialPut lets somebody in from its commit on. What a credential allows is never changed: whoever
 // wants another scope makes another one and revokes the first.
 func CredentialPut(s *state.State, c *boardpb.Command, o *boardpb.CredentialPut) *boardpb.Result {
@@ -202,36 +211,22 @@ func covers(pattern, wanted string) bool {
 
 // reachOf is what a command touches.
 func reachOf(c *boardpb.Command) Reach {
-	keys := func(keys ...string) Reach { return Reach{Board: c.Board, Keys: keys} }
-	switch o := c.Op.(type) {
-	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_LoopClose, *boardpb.Command_WaitCancel:
-		return keys()
-	case *boardpb.Command_ClaimNext:
-		return keys(o.ClaimNext.Pattern)
-	case *boardpb.Command_Enqueue:
-		return keys(enqueueKeys(o.Enqueue)...)
-	case *boardpb.Command_Purge: // results may be under any key
-		return Reach{Board: c.Board, Keys: []string{o.Purge.Pattern}, Whole: !o.Purge.KeepResults}
-	case *boardpb.Command_Txn:
-		return reachOfTxn(c, o.Txn)
+	op, o := operationOf(c.Op)
+	want := op.reach(o)
+	if want.Board = c.Board; op.namesBoard {
+		want.Board = op.board(o)
 	}
-	if all, ok := keysNamed(opOf(c)); ok {
-		return keys(all...)
-	}
-	return Reach{Board: boardNamed(c), Whole: true}
+	return want
 }
 
-// keysNamed are the keys that an operation names, also those that it only asks about: the answer tells
-// whether they are there. False: it is not one of keys.
-func keysNamed(op any) (keys []string, ok bool) {
-	if _, ok := op.(interface{ GetKey() string }); !ok {
-		return nil, false
-	}
-	keys = opKeys(op)
-	if o, is := op.(*boardpb.Complete); is && o.ResultsKey != "" {
-		keys = append(keys, o.ResultsKey)
-	}
-	if o, is := op.(interface{ GetCites() []string }); is {
+func reachKeys(keys ...string) Reach { return Reach{Keys: keys} }
+
+// noKeys is the reach of an operation that every credential for the board may send.
+func noKeys[O any](O) Reach { return Reach{} }
+
+// withCited adds the keys that a message cites, because the answer tells whether they exist.
+func withCited(keys []string, message any) []string {
+	if o, cites := message.(interface{ GetCites() []string }); cites {
 		for _, text := range o.GetCites() {
 			ref, why := state.ParseRef(text)
 			if why != "" || ref.Kind != state.RefKey && ref.Kind != state.RefLease {
@@ -240,58 +235,7 @@ func keysNamed(op any) (keys []string, ok bool) {
 			keys = append(keys, ref.Key)
 		}
 	}
-	return keys, true
-}
-
-// reachOfTxn: the operations of a txn that are not of keys reach further than keys do.
-func reachOfTxn(c *boardpb.Command, o *boardpb.Txn) Reach {
-	want := Reach{Board: c.Board}
-	for _, g := range o.Guards {
-		key, _ := guardKey(g)
-		want.Keys = append(want.Keys, key)
-	}
-	for _, op := range o.Ops {
-		keys, ok := keysNamed(txnOp(op))
-		if !ok {
-			return Reach{Board: c.Board, Whole: true}
-		}
-		want.Keys = append(want.Keys, keys...)
-	}
-	return want
-}
-
-// opOf is the operation of keys or leases that a command holds, or nil.
-func opOf(c *boardpb.Command) any {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_Heartbeat:
-		return o.Heartbeat
-	case *boardpb.Command_Reopen:
-		return o.Reopen
-	case *boardpb.Command_Unpark:
-		return o.Unpark
-	case *boardpb.Command_ForceRelease:
-		return o.ForceRelease
-	case *boardpb.Command_ReportConflict:
-		return o.ReportConflict
-	}
-	return plainOp(c)
-}
-
-// boardNamed is the board that a command is about: those of the cluster name theirs inside.
-func boardNamed(c *boardpb.Command) string {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_BoardCreate:
-		return o.BoardCreate.Name
-	case *boardpb.Command_BoardSet:
-		return o.BoardSet.Name
-	case *boardpb.Command_BoardCompact:
-		return o.BoardCompact.Name
-	case *boardpb.Command_BoardClose:
-		return o.BoardClose.Name
-	case *boardpb.Command_BoardDelete:
-		return o.BoardDelete.Name
-	}
-	return c.Board // of a fork and a restore the cluster: they reach two boards
+	return keys
 }
 
 const (

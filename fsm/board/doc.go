@@ -9,8 +9,14 @@
 // A read is a function of a state.Board, one consistent state that never changes, and
 // answers records as they are stored.
 //
+// Each operation has one descriptor, which says who may send it, how it is checked, what it names and how
+// it is applied. Check, Permit and the other stages ask the descriptor. They must answer for every command, so
+// this package also describes the operations whose functions are in phase, transcript and files.
+//
 // The files:
 //
+//	operation.go, operations.go               what a descriptor says; the list of all descriptors
+//	cluster.go, credential.go                 nodes and the feature level; who is let in
 //	check.go, json.go, line.go, limits.go     what is refused without a state: shape, grammar, encoding, size
 //	permit.go, kept.go, recall.go             roles; identities, and answers that are given again
 //	entry.go, txn.go, cite.go                 set, append, delete; several at once; citations, invalidation

@@ -9,6 +9,11 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operation enqueue.
+var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: writers, surface: leaseSurface, flags: alsoKV | says,
+	check: checkEnqueue, reach: enqueueReach, recall: recallTally, apply: Enqueue,
+	keys: func(o *boardpb.Enqueue) []string { return namesOf(o.Items, (*boardpb.Item).GetKey) }})
+
 // Enqueue posts items with their priorities, delays and prerequisites, all of them or none.
 func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	tally := &boardpb.Tally{}
@@ -151,7 +156,7 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 }
 
 func checkItem(item *boardpb.Item) *boardpb.Result {
-	if r := checkOp(&boardpb.Set{Key: item.GetKey(), Value: item.GetValue(), Source: item.GetSource(), Summary: item.GetSummary(), Cites: item.GetCites()}); r != nil {
+	if r := checkSet(&boardpb.Set{Key: item.GetKey(), Value: item.GetValue(), Source: item.GetSource(), Summary: item.GetSummary(), Cites: item.GetCites()}); r != nil {
 		return r
 	}
 	switch {
@@ -178,13 +183,12 @@ func checkItem(item *boardpb.Item) *boardpb.Result {
 	return nil
 }
 
-// enqueueKeys are the keys that an Enqueue writes, needs or cites.
-func enqueueKeys(o *boardpb.Enqueue) (keys []string) {
+// enqueueReach has the keys that an Enqueue writes, needs or cites.
+func enqueueReach(o *boardpb.Enqueue) (want Reach) {
 	for _, item := range o.GetItems() {
-		named, _ := keysNamed(item)
-		keys = append(append(keys, named...), item.GetNeeds()...)
+		want.Keys = append(withCited(append(want.Keys, item.GetKey()), item), item.GetNeeds()...)
 	}
-	return keys
+	return want
 }
 
 // tallyFields lists the numbers of a tally in the order in which a remembered answer stores them.
@@ -195,12 +199,13 @@ func tallyFields(t *boardpb.Tally) []*uint64 {
 	return []*uint64{&t.Posted, &t.Existing, &t.Different, &t.FirstDifferent, &t.Purged, &t.PurgedResults, &t.PurgedBytes, &t.Needed}
 }
 
-func recallTally(numbers []uint64) *boardpb.Tally {
-	t := &boardpb.Tally{}
-	for i, field := range tallyFields(t) {
-		*field = numbers[i]
+func recallTally(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+		r.Tally = &boardpb.Tally{}
+		for i, field := range tallyFields(r.Tally) {
+			*field = k.Numbers[i]
+		}
 	}
-	return t
 }
 
 // The cases of refusals about posting and prerequisites, in Result.Field.

@@ -3,6 +3,8 @@ package board
 import (
 	"cmp"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/jepsen/planted"
@@ -23,6 +25,44 @@ type write struct {
 	summary    string
 	unique     bool // an item that is there already is not added again, where the namespace says so
 	always     bool // the result of a finished item: may use the reserve above the cap
+}
+
+// constant: the operations on entries.
+var (
+	setOp = keyOp(operation[*boardpb.Set]{role: writers, surface: kvSurface, flags: says, check: checkSet, apply: Set,
+		keys: func(o *boardpb.Set) []string { return refKeys(o.Key, o.Fence, o.ForClaim) }})
+	appendOp = keyOp(operation[*boardpb.Append]{role: writers, surface: kvSurface, flags: says, apply: Append,
+		keys: func(o *boardpb.Append) []string { return refKeys(o.Key, o.Fence, o.ForClaim) },
+		check: func(o *boardpb.Append) *boardpb.Result {
+			return checkSet(&boardpb.Set{Key: o.Key, Value: o.Value, Source: o.Source, Summary: o.Summary, ForClaim: o.ForClaim, Fence: o.Fence, Cites: o.Cites})
+		}})
+	deleteOp = keyOp(operation[*boardpb.Delete]{role: writers, surface: kvSurface, flags: says, apply: Delete})
+)
+
+// keyOp describes an operation on one key. It derives from that key whichever of check, keys and reach is left out.
+func keyOp[O interface {
+	proto.Message
+	GetKey() string
+}](op operation[O]) *descriptor {
+	op.key = O.GetKey
+	if op.check == nil {
+		op.check = func(o O) *boardpb.Result { return checkKey(o.GetKey()) }
+	}
+	if op.keys == nil {
+		op.keys = func(o O) []string { return []string{o.GetKey()} }
+	}
+	if op.reach == nil {
+		op.reach = func(o O) Reach { return Reach{Keys: withCited(op.keys(o), o)} }
+	}
+	return newOp(op)
+}
+
+func checkSet(o *boardpb.Set) *boardpb.Result {
+	if o.Overwrite && o.IfVersion != 0 {
+		return bad("if_version", "either a version or overwrite")
+	}
+	return firstBad(checkKey(o.Key), checkValue("value", o.Value), checkText("source", o.Source, state.MaxText), checkSummary(o.Summary),
+		checkRef("for_claim", o.ForClaim), checkRef("fence", o.Fence), checkCites(o.Cites))
 }
 
 // Set stores one value at a version the caller knows (SPEC KV-3). Under a leased
@@ -64,7 +104,7 @@ func put(x *state.Txn, w write) *boardpb.Result {
 	return store(x, space, w, lease, posts)
 }
 
-// modeAllows is the table of SPEC §2.2.
+// modeAllows is the table of SPEC *boardpb.2.2.
 func modeAllows(space *state.Space, w write) *boardpb.Result {
 	switch space.Mode {
 	case boardpb.Mode_MODE_APPEND:

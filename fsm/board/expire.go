@@ -133,95 +133,24 @@ func ExpireNamed(x *state.Txn, c *boardpb.Command) {
 	if !x.AnyDue() {
 		return
 	}
-	keys, loops := names(c)
-	if o := c.GetPhaseSettle(); o != nil {
-		keys = append(keys, state.PhaseKey(x.PhaseConflict(o.Conflict).GetPhase()))
+	op, o := operationOf(c.Op)
+	keys := op.keys(o)
+	if key := op.storedKey(x, o); key != "" {
+		keys = append(keys, key)
 	}
 	for _, key := range keys {
 		endIfDue(x, key)
 		endDelay(x, key)
 	}
-	for _, loop := range loops {
+	for _, loop := range append([]string{c.Loop}, op.loops(o)...) {
+		if loop == "" {
+			continue
+		}
 		for _, key := range x.Holdings(loop, state.MaxLeases, true) {
 			endIfDue(x, key)
 		}
 		expireLoop(x, loop)
 	}
-}
-
-// names lists the keys and loops a command is about.
-func names(c *boardpb.Command) (keys, loops []string) {
-	if c.Loop != "" {
-		loops = append(loops, c.Loop)
-	}
-	switch o := c.Op.(type) {
-	case *boardpb.Command_Heartbeat:
-		keys = append(keys, o.Heartbeat.Key)
-	case *boardpb.Command_Enqueue:
-		for _, item := range o.Enqueue.Items {
-			keys = append(keys, item.GetKey())
-		}
-	case *boardpb.Command_Reopen:
-		keys = append(keys, o.Reopen.Key)
-	case *boardpb.Command_Unpark:
-		keys = append(keys, o.Unpark.Key)
-	case *boardpb.Command_ForceRelease:
-		keys = append(keys, o.ForceRelease.Key)
-	case *boardpb.Command_LoopKeepalive:
-		for _, l := range o.LoopKeepalive.Loops {
-			loops = append(loops, l.Loop)
-		}
-		for _, l := range o.LoopKeepalive.LetGo {
-			keys = append(keys, l.Key)
-		}
-	case *boardpb.Command_LoopClose:
-		if o.LoopClose.Loop != "" {
-			loops = append(loops, o.LoopClose.Loop)
-		}
-	case *boardpb.Command_LoopOpen:
-		if o.LoopOpen.ParentLoop != "" {
-			loops = append(loops, o.LoopOpen.ParentLoop)
-		}
-	case *boardpb.Command_Txn:
-		for _, g := range o.Txn.Guards {
-			if key, ok := guardKey(g); ok {
-				keys = append(keys, key)
-			}
-		}
-		for _, op := range o.Txn.Ops {
-			keys = append(keys, opKeys(txnOp(op))...)
-			if ref := fileFence(Alone(c, op)); ref != nil {
-				keys = append(keys, ref.Key)
-			}
-		}
-	case *boardpb.Command_PhaseWrite:
-		keys = opKeys(o.PhaseWrite)
-	default:
-		if keys = opKeys(plainOp(c)); keys == nil && phaseKey(c) != "" {
-			keys = []string{phaseKey(c)}
-		}
-		if ref := fileFence(c); ref != nil {
-			keys = append(keys, ref.Key)
-		}
-	}
-	return keys, loops
-}
-
-// opKeys lists the keys of one operation, those of its references too.
-func opKeys(op any) []string {
-	switch o := op.(type) {
-	case *boardpb.Set:
-		return refKeys(o.Key, o.Fence, o.ForClaim)
-	case *boardpb.Append:
-		return refKeys(o.Key, o.Fence, o.ForClaim)
-	case *boardpb.PhaseWrite:
-		return refKeys(state.PhaseKey(o.Phase), o.Fence)
-	case *boardpb.Claim:
-		return state.ClaimedKeys(o)
-	case interface{ GetKey() string }:
-		return []string{o.GetKey()}
-	}
-	return nil
 }
 
 func refKeys(key string, refs ...*boardpb.LeaseRef) []string {
@@ -232,4 +161,12 @@ func refKeys(key string, refs ...*boardpb.LeaseRef) []string {
 		}
 	}
 	return keys
+}
+
+func namesOf[T any](list []T, name func(T) string) []string {
+	names := make([]string, len(list))
+	for i, one := range list {
+		names[i] = name(one)
+	}
+	return names
 }

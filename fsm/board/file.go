@@ -3,8 +3,9 @@ package board
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -19,87 +20,88 @@ const (
 	FieldLine      = "insert_line"
 )
 
+// constant: the operations on a path, which package files applies.
+var (
+	fileViewOp = newOp(operation[*boardpb.FileView]{role: everyone, surface: fileSurface, flags: namesFile | onlyLooks,
+		key: (*boardpb.FileView).GetPath, check: checkFileView})
+	fileCreateOp     = fileWriteOp(func(o *boardpb.FileCreate) *boardpb.Result { return checkFileText("text", o.Text) })
+	fileStrReplaceOp = fileWriteOp(func(o *boardpb.FileStrReplace) *boardpb.Result {
+		if o.OldStr == "" {
+			return bad("old_str", "it is empty: name a text that the file has once")
+		}
+		return firstBad(checkFileText("old_str", o.OldStr), checkFileText("new_str", o.NewStr))
+	})
+	fileInsertOp = fileWriteOp(func(o *boardpb.FileInsert) *boardpb.Result {
+		switch {
+		case o.InsertLine == nil:
+			return bad(FieldLine, "it is missing: the line to insert behind, 0 for the beginning")
+		case *o.InsertLine < 0:
+			return bad(FieldLine, "%d; 0 is before the first line", *o.InsertLine)
+		case o.InsertText == "":
+			return bad("insert_text", "there is nothing to insert")
+		}
+		return checkFileText("insert_text", o.InsertText)
+	})
+	fileAppendOp = fileWriteOp(func(o *boardpb.FileAppend) *boardpb.Result {
+		if o.Text == "" {
+			return bad("text", "there is nothing to append")
+		}
+		return checkFileText("text", o.Text)
+	})
+	fileDeleteOp = fileWriteOp[*boardpb.FileDelete](nil)
+	fileRenameOp = fileWriteOp(func(o *boardpb.FileRename) *boardpb.Result { return checkPath(FieldNewPath, o.NewPath) })
+)
+
+// fileWrite is the message of an operation that changes a file.
+type fileWrite interface {
+	proto.Message
+	GetPath() string
+	GetFence() *boardpb.FileFence
+}
+
+// fileWriteOp describes such an operation. Its check runs after those of the path and the fence.
+func fileWriteOp[O fileWrite](check func(O) *boardpb.Result) *descriptor {
+	return newOp(operation[O]{role: writers, surface: fileSurface, flags: namesFile | says | runsAlone, key: O.GetPath,
+		usesLevel2: func(o O) bool { return writtenID(o) > 0 },
+		check: checkFirst(func(o O) *boardpb.Result {
+			return firstBad(checkPath("path", o.GetPath()), checkRef("fence", fileFence(o)))
+		}, check),
+		keys: func(o O) []string {
+			if o.GetFence() == nil {
+				return nil
+			}
+			return []string{o.GetFence().Key}
+		}})
+}
+
 // FileOp returns an operation on files, or nil.
 func FileOp(c *boardpb.Command) interface{ GetPath() string } {
-	switch o := c.GetOp().(type) {
-	case *boardpb.Command_FileView:
-		return o.FileView
-	case *boardpb.Command_FileCreate:
-		return o.FileCreate
-	case *boardpb.Command_FileStrReplace:
-		return o.FileStrReplace
-	case *boardpb.Command_FileInsert:
-		return o.FileInsert
-	case *boardpb.Command_FileAppend:
-		return o.FileAppend
-	case *boardpb.Command_FileDelete:
-		return o.FileDelete
-	case *boardpb.Command_FileRename:
-		return o.FileRename
+	if op, o := operationOf(c.GetOp()); op.has(namesFile) {
+		return o.(interface{ GetPath() string })
 	}
 	return nil
 }
 
 // AboutFiles tells whether a command is an operation on files, or a txn with one.
 func AboutFiles(c *boardpb.Command) bool {
-	return FileOp(c) != nil || slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return FileOp(Alone(c, op)) != nil })
+	found := false
+	eachOperation(c, func(op *descriptor, _ any) { found = found || op.has(namesFile) })
+	return found
 }
 
 // fileFence is the lease that a write of a file depends on, or nil.
-func fileFence(c *boardpb.Command) *boardpb.LeaseRef {
-	if o, is := FileOp(c).(interface{ GetFence() *boardpb.FileFence }); is && o.GetFence() != nil {
+func fileFence(message any) *boardpb.LeaseRef {
+	if o, is := message.(fileWrite); is && o.GetFence() != nil {
 		return &boardpb.LeaseRef{Key: o.GetFence().Key, Generation: o.GetFence().Generation}
 	}
 	return nil
 }
 
 // FileFenced refuses a write of a file whose lease is not live, or not the caller's (SPEC X-4).
-func FileFenced(x *state.Txn) *boardpb.Result { return OtherFence(x, fileFence(x.Command())) }
+func FileFenced(x *state.Txn) *boardpb.Result { return OtherFence(x, fileFence(FileOp(x.Command()))) }
 
 // looks tells a command that shows something and may be given on a closed board, by an observer too.
-func looks(c *boardpb.Command) bool {
-	return c.GetFileView() != nil || c.GetFileNotice() != nil || c.GetFileInstructions() != nil || c.GetFileWait() != nil
-}
-
-func checkFileOp(c *boardpb.Command) *boardpb.Result {
-	op := FileOp(c)
-	if op == nil {
-		return checkMemberOp(c)
-	}
-	if o := c.GetFileView(); o != nil {
-		return checkFileView(o)
-	}
-	if r := firstBad(checkPath("path", op.GetPath()), checkRef("fence", fileFence(c))); r != nil {
-		return r
-	}
-	switch o := c.Op.(type) {
-	case *boardpb.Command_FileCreate:
-		return checkFileText("text", o.FileCreate.Text)
-	case *boardpb.Command_FileStrReplace:
-		if o.FileStrReplace.OldStr == "" {
-			return bad("old_str", "it is empty: name a text that the file has once")
-		}
-		return firstBad(checkFileText("old_str", o.FileStrReplace.OldStr), checkFileText("new_str", o.FileStrReplace.NewStr))
-	case *boardpb.Command_FileInsert:
-		switch {
-		case o.FileInsert.InsertLine == nil:
-			return bad(FieldLine, "it is missing: the line to insert behind, 0 for the beginning")
-		case *o.FileInsert.InsertLine < 0:
-			return bad(FieldLine, "%d; 0 is before the first line", *o.FileInsert.InsertLine)
-		case o.FileInsert.InsertText == "":
-			return bad("insert_text", "there is nothing to insert")
-		}
-		return checkFileText("insert_text", o.FileInsert.InsertText)
-	case *boardpb.Command_FileAppend:
-		if o.FileAppend.Text == "" {
-			return bad("text", "there is nothing to append")
-		}
-		return checkFileText("text", o.FileAppend.Text)
-	case *boardpb.Command_FileRename:
-		return checkPath(FieldNewPath, o.FileRename.NewPath)
-	}
-	return nil
-}
+func looks(c *boardpb.Command) bool { return hasFlag(c, onlyLooks) }
 
 func checkFileView(o *boardpb.FileView) *boardpb.Result {
 	if _, id := state.ParseFileID(o.Path); !id {
@@ -234,6 +236,6 @@ func EmitFile(x *state.Txn, ev *boardpb.Event) {
 
 // fileOpName is an operation on files as events name it: "str_replace".
 func fileOpName(c *boardpb.Command) string {
-	m := c.ProtoReflect()
-	return strings.TrimPrefix(string(m.WhichOneof(m.Descriptor().Oneofs().ByName("op")).Name()), "file_")
+	op, _ := operationOf(c.Op)
+	return strings.TrimPrefix(string(op.arm.Name()), "file_")
 }

@@ -1,17 +1,18 @@
 package board
 
 import (
-	"slices"
-
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
 // WrittenFileID is the number of the file that a write names by id, or 0.
-func WrittenFileID(c *boardpb.Command) uint64 {
-	if op := FileOp(c); op != nil && c.GetFileView() == nil {
+func WrittenFileID(c *boardpb.Command) uint64 { return writtenID(FileOp(c)) }
+
+func writtenID(message any) uint64 {
+	if op, writes := message.(fileWrite); writes {
 		if number, byID := state.ParseFileID(op.GetPath()); byID {
 			return number
 		}
@@ -21,25 +22,15 @@ func WrittenFileID(c *boardpb.Command) uint64 {
 
 // WritesByFileID tells whether a command, or an operation of its txn, writes a file that it names by id.
 func WritesByFileID(c *boardpb.Command) bool {
-	return WrittenFileID(c) > 0 || slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return WrittenFileID(Alone(c, op)) > 0 })
+	found := false
+	eachOperation(c, func(_ *descriptor, o any) { found = found || writtenID(o) > 0 })
+	return found
 }
 
 // WithFilePath returns a copy of a write of a file, with another path.
 func WithFilePath(c *boardpb.Command, path string) *boardpb.Command {
 	c = proto.CloneOf(c)
-	switch o := FileOp(c).(type) {
-	case *boardpb.FileCreate:
-		o.Path = path
-	case *boardpb.FileStrReplace:
-		o.Path = path
-	case *boardpb.FileInsert:
-		o.Path = path
-	case *boardpb.FileAppend:
-		o.Path = path
-	case *boardpb.FileDelete:
-		o.Path = path
-	case *boardpb.FileRename:
-		o.Path = path
-	}
+	m := FileOp(c).(fileWrite).ProtoReflect()
+	m.Set(m.Descriptor().Fields().ByName("path"), protoreflect.ValueOfString(path))
 	return c
 }

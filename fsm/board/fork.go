@@ -8,6 +8,13 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operation board_fork. It touches two boards, so a credential must reach the cluster.
+var boardForkOp = newOp(operation[*boardpb.BoardFork]{role: operators, flags: recallsAll, recall: recallNewBoard, manage: BoardFork, build: buildFork,
+	jobName: func(o *boardpb.BoardFork) string { return "the fork of board " + o.From + " as " + o.Name },
+	check: func(o *boardpb.BoardFork) *boardpb.Result {
+		return firstBad(checkNamed("from", o.From), checkNamed("name", o.Name))
+	}})
+
 // BoardFork makes a board of what another held at a rev (SPEC F-34). The fork is one commit
 // of the new board, the one above that rev: in it the leases that were held are free.
 func BoardFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardpb.Result {

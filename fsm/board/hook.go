@@ -11,16 +11,7 @@ const FieldHook = "hook"
 
 // Says tells the operations that store or delete what their author says. Hooks are asked about
 // these: none of the others puts an agent's text before another one.
-func Says(c *boardpb.Command) bool {
-	switch c.Op.(type) {
-	case *boardpb.Command_Set, *boardpb.Command_Append, *boardpb.Command_Delete, *boardpb.Command_Txn, *boardpb.Command_Invalidate,
-		*boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_ForceRelease, *boardpb.Command_Enqueue, *boardpb.Command_Purge,
-		*boardpb.Command_PhaseDefine, *boardpb.Command_PhaseWrite, *boardpb.Command_PhaseResolve, *boardpb.Command_PhaseSettle,
-		*boardpb.Command_Post, *boardpb.Command_PostDigest, *boardpb.Command_ArchiveMessages, *boardpb.Command_MemberEnd:
-		return true
-	}
-	return FileOp(c) != nil && !looks(c)
-}
+func Says(c *boardpb.Command) bool { return hasFlag(c, says) }
 
 // Outdated answers a write of a file whose hooks saw what would become of an earlier text than the
 // one it has. It is nil if they saw the right one, and for what changes no text.

@@ -50,15 +50,8 @@ func PrepareJob(s *state.State) {
 }
 
 func builder(c *boardpb.Command) func(*state.State) *boardpb.Result {
-	return func(scratch *state.State) *boardpb.Result {
-		switch o := c.Op.(type) {
-		case *boardpb.Command_BoardFork:
-			return buildFork(scratch, c, o.BoardFork)
-		case *boardpb.Command_BoardRestore:
-			return buildRestored(scratch, c, o.BoardRestore)
-		}
-		return buildIndexes(scratch, c, c.GetBoardSet())
-	}
+	op, o := operationOf(c.Op)
+	return func(scratch *state.State) *boardpb.Result { return op.build(scratch, c, o) }
 }
 
 // RepeatsJob answers a command that has the identity of the running job, or returns nil.
@@ -87,20 +80,13 @@ func DisturbsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 }
 
 func managedBoards(c *boardpb.Command) []string {
-	return []string{c.GetBoardFork().GetFrom(), cmp.Or(c.GetBoardFork().GetName(), c.GetBoardRestore().GetName(), c.GetBoardSet().GetName(),
-		c.GetBoardCompact().GetName(), c.GetBoardCreate().GetName(), c.GetBoardClose().GetName(), c.GetBoardDelete().GetName())}
+	op, o := operationOf(c.Op)
+	return []string{op.board(o), c.GetBoardFork().GetFrom(), c.GetBoardFork().GetName(), c.GetBoardRestore().GetName()}
 }
 
 func describeJob(c *boardpb.Command) string {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_BoardFork:
-		return fmt.Sprintf("the fork of board %s as %s", o.BoardFork.From, o.BoardFork.Name)
-	case *boardpb.Command_BoardRestore:
-		return "the restore of board " + o.BoardRestore.Name
-	case *boardpb.Command_BoardSet:
-		return "the change of the namespaces of board " + o.BoardSet.Name
-	}
-	return "the compaction of board " + c.GetBoardCompact().GetName()
+	op, o := operationOf(c.Op)
+	return op.jobName(o)
 }
 
 // stillRunning and behindJob use the code unavailable, because clients of every version then ask again.

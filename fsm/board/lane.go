@@ -29,6 +29,9 @@ const (
 	maxForgottenLanes = 256
 )
 
+// constant: the operation forget_lanes.
+var forgetLanesOp = newOp(operation[*boardpb.ForgetLanes]{level: state.Level2, role: everyone, check: checkForgetLanes, manage: ForgetLanes})
+
 func isLane(s string) bool {
 	return len(s) == laneBytes && strings.HasPrefix(s, lanePrefix) && s[laneBytes-1] == ':' && onlyHexDigits(s[len(lanePrefix):laneBytes-1])
 }

@@ -9,6 +9,45 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operations on a lease that exists.
+var (
+	heartbeatOp = keyOp(operation[*boardpb.Heartbeat]{role: writers, surface: leaseSurface, flags: needsLoop, recall: recallRenewal, apply: Heartbeat,
+		check: func(o *boardpb.Heartbeat) *boardpb.Result {
+			return firstBad(checkKey(o.Key), checkDuration("extend_ms", o.ExtendMs))
+		}})
+	releaseOp  = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release})
+	completeOp = keyOp(operation[*boardpb.Complete]{role: writers, surface: leaseSurface, flags: needsLoop | says, check: checkComplete, apply: Complete,
+		reach: func(o *boardpb.Complete) Reach {
+			return Reach{Keys: withCited([]string{o.Key, cmp.Or(o.ResultsKey, o.Key)}, o)}
+		},
+		recall: func(x *state.Txn, _ *boardpb.Kept, r *boardpb.Result) {
+			r.ResultRef = resultRef(x.Command().GetComplete(), r.Version)
+		}})
+	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
+		check: func(o *boardpb.Fail) *boardpb.Result {
+			if o.RetryAfterMs < 0 || o.RetryAfterMs > state.MaxLeaseMs {
+				return bad("retry_after_ms", "%d ms; 0 to %d", o.RetryAfterMs, state.MaxLeaseMs)
+			}
+			return firstBad(checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
+		},
+		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+				r.RetryAfterMs = x.Command().GetFail().RetryAfterMs
+			}
+		}})
+	reopenOp = keyOp(operation[*boardpb.Reopen]{role: queueAdmins, surface: leaseSurface, apply: Reopen,
+		usesLevel2: func(o *boardpb.Reopen) bool { return o != nil && o.IfGeneration != nil }})
+	unparkOp = keyOp(operation[*boardpb.Unpark]{surface: leaseSurface, apply: Unpark,
+		role:       anyOf(boardpb.Role_ROLE_ORCHESTRATOR, boardpb.Role_ROLE_SUPERVISOR, boardpb.Role_ROLE_OPERATOR),
+		usesLevel2: func(o *boardpb.Unpark) bool { return o != nil && (o.IfGeneration != nil || o.Delayed) }})
+	forceReleaseOp = keyOp(operation[*boardpb.ForceRelease]{role: operators, surface: leaseSurface, flags: says, apply: ForceRelease,
+		usesLevel2: func(o *boardpb.ForceRelease) bool { return o != nil && o.IfGeneration != nil },
+		recall:     func(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) { r.Holder = k.Who },
+		check: func(o *boardpb.ForceRelease) *boardpb.Result {
+			return firstBad(checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
+		}})
+)
+
 // claimNow grants a lease of one key, or answers who has it (SPEC LS-2, LS-3); or of several
 // keys, all or none (LS-14).
 func claimNow(x *state.Txn, o *boardpb.Claim) *boardpb.Result {

@@ -14,6 +14,25 @@ const (
 	ended    = boardpb.LoopState_LOOP_STATE_ENDED
 )
 
+// constant: the operations on loops.
+var (
+	loopOpenOp = newOp(operation[*boardpb.LoopOpen]{role: writers, flags: recallsAll, check: checkOpen, reach: noKeys[*boardpb.LoopOpen], apply: LoopOpen,
+		loops: func(o *boardpb.LoopOpen) []string { return []string{o.ParentLoop} },
+		recall: func(x *state.Txn, _ *boardpb.Kept, r *boardpb.Result) {
+			r.Loop, r.TtlMs, r.Key = r.Key, x.Loop(r.Key).GetTtlMs(), ""
+		}})
+	loopKeepaliveOp = newOp(operation[*boardpb.LoopKeepalive]{role: writers, check: checkKeepalive, reach: noKeys[*boardpb.LoopKeepalive], apply: LoopKeepalive,
+		keys:  func(o *boardpb.LoopKeepalive) []string { return namesOf(o.LetGo, (*boardpb.LeaseRef).GetKey) },
+		loops: func(o *boardpb.LoopKeepalive) []string { return namesOf(o.Loops, (*boardpb.LoopRenewal).GetLoop) },
+		usesLevel2: func(o *boardpb.LoopKeepalive) bool {
+			return o.GetAcknowledge() || slices.ContainsFunc(o.GetLoops(), func(l *boardpb.LoopRenewal) bool { return l.GetTtlMs() != 0 })
+		}})
+	loopCloseOp = newOp(operation[*boardpb.LoopClose]{role: writers, flags: recallsAll, reach: noKeys[*boardpb.LoopClose], apply: LoopClose,
+		usesLevel2: (*boardpb.LoopClose).GetAbandoned,
+		loops:      func(o *boardpb.LoopClose) []string { return []string{o.Loop} },
+		recall:     func(_ *state.Txn, _ *boardpb.Kept, r *boardpb.Result) { r.Loop, r.Key = r.Key, "" }})
+)
+
 // LoopOpen issues a loop, or returns the living one that the same nonce opened (SPEC F-13).
 func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 	principal := state.Principal(x.Command().Actor)

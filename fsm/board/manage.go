@@ -2,12 +2,57 @@ package board
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
+
+// constant: the operations on one whole board.
+var (
+	boardCreateOp = boardOp(operation[*boardpb.BoardCreate]{flags: recallsAll, recall: recallNewBoard, manage: BoardCreate,
+		usesLevel2: func(o *boardpb.BoardCreate) bool { return setsRetention(o.GetSettings()) },
+		check:      func(o *boardpb.BoardCreate) *boardpb.Result { return checkSettings(o.Settings, false) }})
+	boardSetOp = boardOp(operation[*boardpb.BoardSet]{flags: recallsAll, manage: BoardSet, build: buildIndexes,
+		usesLevel2: func(o *boardpb.BoardSet) bool { return setsRetention(o.GetSettings()) },
+		check:      func(o *boardpb.BoardSet) *boardpb.Result { return checkSettings(o.Settings, true) },
+		jobName:    func(o *boardpb.BoardSet) string { return "the change of the namespaces of board " + o.Name },
+		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if k.Outcome == boardpb.Outcome_OUTCOME_CONFLICT {
+				r.YourVersion = x.Command().GetBoardSet().IfSettingsVersion
+			}
+		}})
+	boardCompactOp = boardOp(operation[*boardpb.BoardCompact]{flags: recallsAll, manage: BoardCompact,
+		jobName: func(o *boardpb.BoardCompact) string { return "the compaction of board " + o.Name },
+		recall: func(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+				r.OldestRev, r.Limit = r.Limit, 0
+			}
+		}})
+	boardCloseOp  = boardOp(operation[*boardpb.BoardClose]{manage: BoardClose})
+	boardDeleteOp = boardOp(operation[*boardpb.BoardDelete]{
+		manage: func(s *state.State, _ *boardpb.Command, o *boardpb.BoardDelete) *boardpb.Result {
+			return BoardDelete(s, o)
+		}})
+)
+
+// boardOp describes what an operator does to the board that the message names.
+func boardOp[O interface {
+	proto.Message
+	GetName() string
+}](op operation[O]) *descriptor {
+	op.role, op.board = operators, O.GetName
+	op.check = checkFirst(func(o O) *boardpb.Result { return checkNamed("name", o.GetName()) }, op.check)
+	return newOp(op)
+}
+
+func setsRetention(s *boardpb.BoardSettings) bool {
+	return slices.ContainsFunc(s.GetNamespaces(), func(ns *boardpb.Namespace) bool {
+		return ns.GetKeepDone() != 0 || ns.GetKeepDoneMs() != 0 || ns.GetKeepResults()
+	})
+}
 
 // BoardCreate makes a board (SPEC F-33). The event is the board's first.
 func BoardCreate(s *state.State, c *boardpb.Command, o *boardpb.BoardCreate) *boardpb.Result {

@@ -8,6 +8,29 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operations of members, which package files applies.
+var (
+	fileInstructionsOp = newOp(operation[*boardpb.FileInstructions]{role: everyone, surface: fileSurface, flags: onlyLooks})
+	fileNoticeOp       = newOp(operation[*boardpb.FileNotice]{role: everyone, surface: fileSurface, flags: onlyLooks,
+		checkWith: func(c *boardpb.Command, _ *boardpb.FileNotice) *boardpb.Result {
+			if c.Loop == "" {
+				return bad(fieldLoop, "a notice is for a loop: it says what the loop has not seen")
+			}
+			return nil
+		}})
+	fileWaitOp = newOp(operation[*boardpb.FileWait]{role: everyone, surface: fileSurface, flags: onlyLooks, checkWith: checkFileWait,
+		usesLevel2: func(o *boardpb.FileWait) bool { return o.GetStay() || o.GetResume() }})
+	memberStartOp = newOp(operation[*boardpb.MemberStart]{role: writers, surface: fileSurface,
+		check: func(o *boardpb.MemberStart) *boardpb.Result { return checkMember(o.Name) }})
+	memberEndOp = newOp(operation[*boardpb.MemberEnd]{role: writers, surface: fileSurface, flags: says,
+		check: func(o *boardpb.MemberEnd) *boardpb.Result {
+			if why := state.CheckBoardName(o.Status); o.Status != "" && why != "" { // one word, because others are told it
+				return bad("status", "%s", why)
+			}
+			return checkMember(o.Name)
+		}})
+)
+
 // MemberKey names a member where keys stand: "member:w-1".
 func MemberKey(name string) string { return "member:" + name }
 
@@ -17,27 +40,6 @@ func MemberStateName(s boardpb.MemberState) string {
 		return "not registered"
 	}
 	return strings.ToLower(strings.TrimPrefix(s.String(), "MEMBER_STATE_"))
-}
-
-// checkMemberOp: names are those of principals, and how a member ended is one word, because others
-// are told it.
-func checkMemberOp(c *boardpb.Command) *boardpb.Result {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_FileNotice:
-		if c.Loop == "" {
-			return bad(fieldLoop, "a notice is for a loop: it says what the loop has not seen")
-		}
-	case *boardpb.Command_FileWait:
-		return checkFileWait(c, o.FileWait)
-	case *boardpb.Command_MemberStart:
-		return checkMember(o.MemberStart.Name)
-	case *boardpb.Command_MemberEnd:
-		if why := state.CheckBoardName(o.MemberEnd.Status); o.MemberEnd.Status != "" && why != "" {
-			return bad("status", "%s", why)
-		}
-		return checkMember(o.MemberEnd.Name)
-	}
-	return nil
 }
 
 func checkFileWait(c *boardpb.Command, o *boardpb.FileWait) *boardpb.Result {

@@ -15,32 +15,33 @@ const FieldToken = "token"
 // FieldParent is the case of `bad_request` of a message that answers none there is.
 const FieldParent = "parent"
 
-// checkTranscriptOp looks at the shape of what is done to the transcript.
-func checkTranscriptOp(c *boardpb.Command) *boardpb.Result {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_Post:
-		return checkPost(o.Post)
-	case *boardpb.Command_CommitDelta:
-		if c.Loop == "" {
-			return bad("loop", "who was shown something is a loop: open one first")
-		}
-		if _, ok := ParseToken(o.CommitDelta.Token); !ok {
-			return bad("token", "%+q is none: take that of a delta or a projection", clip(o.CommitDelta.Token))
-		}
-	case *boardpb.Command_PostDigest:
-		return checkDigest(o.PostDigest)
-	case *boardpb.Command_NotePresent:
-		if o.NotePresent.Sequence == 0 {
-			return bad("sequence", "name the message that is known")
-		}
-		return CheckDesk(o.NotePresent.Desk)
-	case *boardpb.Command_DropConversation:
-		return CheckDesk(o.DropConversation.Desk)
-	case *boardpb.Command_ImportWatermarks:
-		return checkWatermarks(o.ImportWatermarks.Watermarks)
-	}
-	return nil
-}
+// constant: the operations that package transcript applies.
+var (
+	postOp        = newOp(operation[*boardpb.Post]{role: writers, surface: transcriptSurface, flags: says | runsAlone, check: checkPost})
+	postDigestOp  = newOp(operation[*boardpb.PostDigest]{role: anyOf(boardpb.Role_ROLE_DIGESTER), surface: transcriptSurface, flags: says, check: checkDigest})
+	commitDeltaOp = newOp(operation[*boardpb.CommitDelta]{role: writers, surface: transcriptSurface,
+		checkWith: func(c *boardpb.Command, o *boardpb.CommitDelta) *boardpb.Result {
+			if c.Loop == "" {
+				return bad("loop", "who was shown something is a loop: open one first")
+			}
+			if _, ok := ParseToken(o.Token); !ok {
+				return bad("token", "%+q is none: take that of a delta or a projection", clip(o.Token))
+			}
+			return nil
+		}})
+	notePresentOp = newOp(operation[*boardpb.NotePresent]{role: writers, surface: transcriptSurface,
+		check: func(o *boardpb.NotePresent) *boardpb.Result {
+			if o.Sequence == 0 {
+				return bad("sequence", "name the message that is known")
+			}
+			return CheckDesk(o.Desk)
+		}})
+	dropConversationOp = newOp(operation[*boardpb.DropConversation]{role: writers, surface: transcriptSurface,
+		check: func(o *boardpb.DropConversation) *boardpb.Result { return CheckDesk(o.Desk) }})
+	importWatermarksOp = newOp(operation[*boardpb.ImportWatermarks]{role: writers, surface: transcriptSurface,
+		check: func(o *boardpb.ImportWatermarks) *boardpb.Result { return checkWatermarks(o.Watermarks) }})
+	archiveMessagesOp = newOp(operation[*boardpb.ArchiveMessages]{level: state.Level2, role: operators, surface: transcriptSurface, flags: says, recall: recallTally})
+)
 
 func checkPost(o *boardpb.Post) *boardpb.Result {
 	if r := firstBad(CheckDesk(o.Desk), checkAnswers(o), checkText("content", o.Content, state.MaxValueBytes)); r != nil {

@@ -13,6 +13,11 @@ import (
 // orchestratorRole is who is told of what workers could not settle among themselves.
 const orchestratorRole = "role:orchestrator"
 
+// constant: the operation report_conflict, which expires no lease.
+var reportConflictOp = newOp(operation[*boardpb.ReportConflict]{role: writers, key: (*boardpb.ReportConflict).GetKey, apply: ReportConflict,
+	check: func(o *boardpb.ReportConflict) *boardpb.Result { return checkKey(o.Key) },
+	reach: func(o *boardpb.ReportConflict) Reach { return reachKeys(o.Key) }})
+
 // Refused leaves what a refusal decided by state leaves behind (SPEC F-21): counters,
 // the run of conflicts, and a note in the feed, at most ten per second and principal.
 // Everything the operation had staged must have been discarded before.

@@ -1,6 +1,9 @@
 package board
 
 import (
+	"slices"
+	"strings"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -9,69 +12,41 @@ import (
 // so no credential carries it.
 func SystemActor() *boardpb.Actor { return &boardpb.Actor{Principal: "system"} }
 
-// permit decides by role; it is the one place that does. What belongs to whom is decided
-// where the record is known. The answer is the role that is missing, or "".
-func permit(c *boardpb.Command) (missing string) {
-	a := c.Actor
-	switch c.Op.(type) {
-	case *boardpb.Command_Lead, *boardpb.Command_Tick, *boardpb.Command_Level,
-		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop, *boardpb.Command_Receipts:
-		if a.GetPrincipal() != SystemActor().Principal {
-			return "system (nodes only)"
-		}
-		return ""
-	case *boardpb.Command_ClusterSet, *boardpb.Command_BoardCreate, *boardpb.Command_BoardSet,
-		*boardpb.Command_BoardCompact, *boardpb.Command_BoardDelete, *boardpb.Command_BoardClose, *boardpb.Command_BoardFork,
-		*boardpb.Command_RestorePart, *boardpb.Command_BoardRestore,
-		*boardpb.Command_CredentialPut, *boardpb.Command_CredentialRevoke,
-		*boardpb.Command_ForceRelease, *boardpb.Command_ArchiveMessages:
-		if !state.HasRole(a, boardpb.Role_ROLE_OPERATOR) {
-			return "operator"
-		}
-		return ""
-	case *boardpb.Command_PhaseDefine, *boardpb.Command_ExecutionBegin:
-		if !orchestrates(a) {
-			return "orchestrator"
-		}
-		return ""
-	case *boardpb.Command_PostDigest:
-		if !state.HasRole(a, boardpb.Role_ROLE_DIGESTER) {
-			return "digester"
-		}
-		return ""
-	case *boardpb.Command_PhaseSettle:
-		if !state.HasRole(a, boardpb.Role_ROLE_SUPERVISOR) {
-			return "supervisor"
-		}
-		return ""
-	case *boardpb.Command_Reopen, *boardpb.Command_Purge:
-		if !orchestrates(a) && !state.HasRole(a, boardpb.Role_ROLE_OPERATOR) {
-			return "orchestrator"
-		}
-		return ""
-	case *boardpb.Command_Unpark:
-		if !orchestrates(a) && !state.HasRole(a, boardpb.Role_ROLE_SUPERVISOR) && !state.HasRole(a, boardpb.Role_ROLE_OPERATOR) {
-			return "orchestrator"
-		}
-		return ""
-	}
-	for _, r := range a.GetRoles() {
-		if r != boardpb.Role_ROLE_UNSPECIFIED && (looks(c) || c.GetForgetLanes() != nil) {
-			return ""
-		}
-		if r != boardpb.Role_ROLE_OBSERVER && r != boardpb.Role_ROLE_BACKUP && r != boardpb.Role_ROLE_UNSPECIFIED {
-			return ""
-		}
-	}
-	return "worker"
+// role says who may send an operation. What belongs to whom is decided where the record is known.
+type role struct {
+	name   string // what a refusal says is missing
+	allows func(*boardpb.Actor) bool
+}
+
+// constant: the roles that several operations share.
+var (
+	nodesOnly     = role{"system (nodes only)", func(a *boardpb.Actor) bool { return a.GetPrincipal() == SystemActor().Principal }}
+	operators     = anyOf(boardpb.Role_ROLE_OPERATOR)
+	orchestrators = anyOf(boardpb.Role_ROLE_ORCHESTRATOR)
+	queueAdmins   = anyOf(boardpb.Role_ROLE_ORCHESTRATOR, boardpb.Role_ROLE_OPERATOR)
+	writers       = anyBut(boardpb.Role_ROLE_UNSPECIFIED, boardpb.Role_ROLE_OBSERVER, boardpb.Role_ROLE_BACKUP)
+	everyone      = anyBut(boardpb.Role_ROLE_UNSPECIFIED)
+)
+
+// anyOf allows each of the roles. A refusal names the first.
+func anyOf(roles ...boardpb.Role) role {
+	return role{strings.ToLower(strings.TrimPrefix(roles[0].String(), "ROLE_")), func(a *boardpb.Actor) bool {
+		return slices.ContainsFunc(a.GetRoles(), func(r boardpb.Role) bool { return slices.Contains(roles, r) })
+	}}
+}
+
+func anyBut(roles ...boardpb.Role) role {
+	return role{"worker", func(a *boardpb.Actor) bool {
+		return slices.ContainsFunc(a.GetRoles(), func(r boardpb.Role) bool { return !slices.Contains(roles, r) })
+	}}
 }
 
 func orchestrates(a *boardpb.Actor) bool { return state.HasRole(a, boardpb.Role_ROLE_ORCHESTRATOR) }
 
 // Permit refuses a command whose author lacks the role it needs, or answers nil.
 func Permit(c *boardpb.Command) *boardpb.Result {
-	if missing := permit(c); missing != "" {
-		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: missing}
+	if op, _ := operationOf(c.Op); !op.role.allows(c.Actor) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: op.role.name}
 	}
 	return nil
 }

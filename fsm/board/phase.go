@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -21,58 +23,78 @@ const (
 	FieldDecided      = "decided"
 )
 
-// phaseOp returns the operation on one phase, or nil.
-func phaseOp(c *boardpb.Command) interface{ GetPhase() string } {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_PhaseLock:
-		return o.PhaseLock
-	case *boardpb.Command_PhaseRenew:
-		return o.PhaseRenew
-	case *boardpb.Command_PhaseUnlock:
-		return o.PhaseUnlock
-	case *boardpb.Command_PhaseWrite:
-		return o.PhaseWrite
-	case *boardpb.Command_PhaseComplete:
-		return o.PhaseComplete
-	case *boardpb.Command_PhaseReopen:
-		return o.PhaseReopen
-	case *boardpb.Command_PhaseResolve:
-		return o.PhaseResolve
-	}
-	return nil
-}
+// constant: the operations that package phase applies.
+var (
+	phaseDefineOp = newOp(operation[*boardpb.PhaseDefine]{role: orchestrators, surface: phaseSurface, flags: says, check: checkPhaseDefine,
+		audit: func(_ *state.Txn, o *boardpb.PhaseDefine) *boardpb.AuditRecord {
+			return &boardpb.AuditRecord{Operation: boardpb.AuditOperation_AUDIT_OPERATION_DEFINE, Phase: strings.Join(namesOf(o.Phases, (*boardpb.PhaseSpec).GetId), ",")}
+		}})
+	phaseLockOp = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_LOCK, operation[*boardpb.PhaseLock]{flags: needsLoop, recall: recallDuration,
+		check: func(o *boardpb.PhaseLock) *boardpb.Result { return checkDuration("duration_ms", o.DurationMs) }})
+	phaseRenewOp = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_RENEW, operation[*boardpb.PhaseRenew]{flags: needsLoop, recall: recallDuration,
+		check: func(o *boardpb.PhaseRenew) *boardpb.Result { return checkDuration("duration_ms", o.DurationMs) }})
+	phaseUnlockOp = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_UNLOCK, operation[*boardpb.PhaseUnlock]{flags: needsLoop})
+	phaseWriteOp  = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_WRITE, operation[*boardpb.PhaseWrite]{flags: says, check: checkPhaseWrite,
+		keys: func(o *boardpb.PhaseWrite) []string { return refKeys(state.PhaseKey(o.Phase), o.Fence) }})
+	phaseCompleteOp = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_COMPLETE, operation[*boardpb.PhaseComplete]{
+		usesLevel2: func(o *boardpb.PhaseComplete) bool { return o != nil && o.VersionRead != nil },
+		check:      func(o *boardpb.PhaseComplete) *boardpb.Result { return checkInputs(o.Inputs) }})
+	phaseReopenOp  = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_REOPEN, operation[*boardpb.PhaseReopen]{})
+	phaseResolveOp = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_RESOLVE, operation[*boardpb.PhaseResolve]{flags: says, check: checkPhaseResolve,
+		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if k.Outcome == boardpb.Outcome_OUTCOME_OK && x.Command().GetPhaseResolve().Strategy == boardpb.PhaseStrategy_PHASE_STRATEGY_REMOTE {
+				recallValue(x, r)
+			}
+		}})
+	phaseSettleOp = newOp(operation[*boardpb.PhaseSettle]{role: anyOf(boardpb.Role_ROLE_SUPERVISOR), surface: phaseSurface, flags: says, check: checkPhaseSettle,
+		usesLevel2: func(o *boardpb.PhaseSettle) bool { return o.GetIfVersion() != 0 },
+		storedKey: func(x *state.Txn, o *boardpb.PhaseSettle) string {
+			return state.PhaseKey(x.PhaseConflict(o.Conflict).GetPhase())
+		},
+		audit: func(x *state.Txn, o *boardpb.PhaseSettle) *boardpb.AuditRecord {
+			a := &boardpb.AuditRecord{Operation: boardpb.AuditOperation_AUDIT_OPERATION_RESOLVE, Phase: x.PhaseConflict(o.Conflict).GetPhase(), Strategy: "data"}
+			if o.KeepCurrent {
+				a.Strategy = "keep_current"
+			}
+			return a
+		}})
+	executionBeginOp = newOp(operation[*boardpb.ExecutionBegin]{role: orchestrators,
+		check: func(o *boardpb.ExecutionBegin) *boardpb.Result {
+			if why := state.CheckPhaseID(o.Id); why != "" {
+				return bad("id", "execution %+q: the id %s", clip(o.Id), why)
+			}
+			return nil
+		}})
+)
 
-// phaseKey names the phase that a command is about, or is "".
-func phaseKey(c *boardpb.Command) string {
-	if op := phaseOp(c); op != nil {
-		return state.PhaseKey(op.GetPhase())
+// phaseOp describes an operation on the phase that the message names, which the audit records as action.
+func phaseOp[O interface {
+	proto.Message
+	GetPhase() string
+}](action boardpb.AuditOperation, op operation[O]) *descriptor {
+	op.role, op.surface = writers, phaseSurface
+	op.check = checkFirst(func(o O) *boardpb.Result { return checkPhaseID("phase", o.GetPhase()) }, op.check)
+	op.key = func(o O) string { return state.PhaseKey(o.GetPhase()) }
+	if op.keys == nil {
+		op.keys = func(o O) []string { return []string{op.key(o)} }
 	}
-	return ""
-}
-
-func checkPhaseOp(c *boardpb.Command) *boardpb.Result {
-	if op := phaseOp(c); op != nil {
-		if r := checkPhaseID("phase", op.GetPhase()); r != nil {
-			return r
+	op.audit = func(_ *state.Txn, o O) *boardpb.AuditRecord {
+		a := &boardpb.AuditRecord{Operation: action, Phase: o.GetPhase()}
+		if o, has := any(o).(interface{ GetStrategy() boardpb.PhaseStrategy }); has {
+			a.Strategy = strings.ToLower(strings.TrimPrefix(o.GetStrategy().String(), "PHASE_STRATEGY_"))
 		}
+		return a
 	}
-	switch o := c.Op.(type) {
-	case *boardpb.Command_PhaseDefine:
-		return checkPhaseDefine(o.PhaseDefine)
-	case *boardpb.Command_PhaseLock:
-		return checkDuration("duration_ms", o.PhaseLock.DurationMs)
-	case *boardpb.Command_PhaseRenew:
-		return checkDuration("duration_ms", o.PhaseRenew.DurationMs)
-	case *boardpb.Command_PhaseWrite:
-		return checkPhaseWrite(o.PhaseWrite)
-	case *boardpb.Command_PhaseComplete:
-		return checkInputs(o.PhaseComplete.Inputs)
-	case *boardpb.Command_PhaseResolve:
-		return checkPhaseResolve(o.PhaseResolve)
-	case *boardpb.Command_PhaseSettle:
-		return checkPhaseSettle(o.PhaseSettle)
-	}
-	return nil
+	return newOp(op)
+}
+
+// Audited starts a record of the audit for each operation on phases in a command.
+func Audited(x *state.Txn, c *boardpb.Command, each func(*boardpb.AuditRecord)) {
+	eachOperation(c, func(op *descriptor, o any) {
+		if a := op.audit(x, o); a != nil {
+			each(a)
+		}
+	})
 }
 
 func checkPhaseID(field, id string) *boardpb.Result {

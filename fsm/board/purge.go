@@ -8,6 +8,11 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operation purge. The results that it removes may be under any key.
+var purgeOp = newOp(operation[*boardpb.Purge]{level: state.Level2, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
+	check: checkPurge, recall: recallTally, apply: Purge,
+	reach: func(o *boardpb.Purge) Reach { return Reach{Keys: []string{o.Pattern}, Whole: !o.KeepResults} }})
+
 // Purge removes finished items with their results, in one bounded step. If the pattern matches no items
 // but owned keys, it removes those keys instead.
 func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {

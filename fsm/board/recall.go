@@ -36,7 +36,7 @@ func recall(x *state.Txn, k *boardpb.Kept) *boardpb.Result {
 		r.ExpiresInMs = max(0, r.ExpiresTMs-x.T())
 	}
 	recallOp(x, c, k, r)
-	if one := Answered(c, r); FileOp(one) != nil || looks(one) {
+	if one := Answered(c, r); hasFlag(one, namesFile|onlyLooks) {
 		recallFile(x, one, k, r)
 	}
 	return r
@@ -44,61 +44,15 @@ func recall(x *state.Txn, k *boardpb.Kept) *boardpb.Result {
 
 // recallOp adds what depends on the operation.
 func recallOp(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Result) {
-	ok := k.Outcome == boardpb.Outcome_OUTCOME_OK
-	if !ok {
+	if k.Outcome != boardpb.Outcome_OUTCOME_OK {
 		named := numbersNamed(c, r)
 		r.YourVersion, r.YourGeneration = named.version, named.generation
 		describeLostLease(x, r)
 	}
-	switch c.Op.(type) {
-	case *boardpb.Command_PhaseLock, *boardpb.Command_PhaseRenew:
-		if ok {
-			r.DurationMs, r.Got = int64(k.Got), 0
-		}
-	case *boardpb.Command_Heartbeat:
-		if ok {
-			r.DurationMs, r.Got = int64(k.Got), 0
-			recallAttempts(x, r)
-		}
-	case *boardpb.Command_LoopOpen:
-		r.Loop, r.Key = r.Key, ""
-		r.TtlMs = x.Loop(r.Loop).GetTtlMs()
-		return
-	case *boardpb.Command_LoopClose:
-		r.Loop, r.Key = r.Key, ""
-		return
-	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext:
-		if keys := c.GetClaim().GetKeys(); len(keys) > 0 {
-			recallClaims(x, keys, k.Numbers, r)
-		} else if ok {
-			r.DurationMs, r.Got, r.Limit = int64(k.Got), 0, 0
-			recallClaim(x, r)
+	if op, _ := operationOf(c.Op); op.recall != nil {
+		if op.recall(x, k, r); op.has(recallsAll) {
 			return
 		}
-	case *boardpb.Command_Txn:
-		if ok {
-			recallTxn(x, k.Numbers, r)
-		}
-	case *boardpb.Command_PhaseResolve:
-		if ok && c.GetPhaseResolve().Strategy == boardpb.PhaseStrategy_PHASE_STRATEGY_REMOTE {
-			recallValue(x, r)
-		}
-	case *boardpb.Command_BoardCreate, *boardpb.Command_BoardFork, *boardpb.Command_BoardRestore, *boardpb.Command_BoardCompact,
-		*boardpb.Command_BoardSet:
-		recallBoard(c, k, r)
-		return
-	case *boardpb.Command_Enqueue, *boardpb.Command_Purge, *boardpb.Command_ArchiveMessages:
-		if ok {
-			r.Tally = recallTally(k.Numbers)
-		}
-	case *boardpb.Command_ForceRelease:
-		r.Holder = k.Who
-	case *boardpb.Command_Fail:
-		if ok {
-			r.RetryAfterMs = c.GetFail().RetryAfterMs
-		}
-	case *boardpb.Command_Complete:
-		r.ResultRef = resultRef(c.GetComplete(), r.Version)
 	}
 	if k.Code == boardpb.Code_CODE_WRONG_MODE {
 		if space := x.Space(r.Key); space != nil {
@@ -130,23 +84,11 @@ func recallFile(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Re
 	}
 }
 
-// recallBoard is for the commands that make and change boards.
-func recallBoard(c *boardpb.Command, k *boardpb.Kept, r *boardpb.Result) {
-	ok := k.Outcome == boardpb.Outcome_OUTCOME_OK
-	switch c.Op.(type) {
-	case *boardpb.Command_BoardCompact:
-		if ok {
-			r.OldestRev, r.Limit = r.Limit, 0
-		}
-	case *boardpb.Command_BoardSet:
-		if k.Outcome == boardpb.Outcome_OUTCOME_CONFLICT {
-			r.YourVersion = c.GetBoardSet().IfSettingsVersion
-		}
-	default:
-		r.Incarnation = k.Who
-		if k.Code == boardpb.Code_CODE_COMPACTED {
-			r.OldestRev, r.Limit = r.Limit, 0
-		}
+// recallNewBoard is for the commands that make a board.
+func recallNewBoard(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	r.Incarnation = k.Who
+	if k.Code == boardpb.Code_CODE_COMPACTED {
+		r.OldestRev, r.Limit = r.Limit, 0
 	}
 }
 
@@ -181,8 +123,11 @@ func recallOutcome(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 }
 
 // recallTxn rebuilds the answers to the operations of a txn.
-func recallTxn(x *state.Txn, numbers []uint64, r *boardpb.Result) {
-	c, size := x.Command(), 0
+func recallTxn(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	if k.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return
+	}
+	c, numbers, size := x.Command(), k.Numbers, 0
 	for _, op := range c.GetTxn().Ops {
 		one := Alone(c, op)
 		switch {
@@ -192,7 +137,7 @@ func recallTxn(x *state.Txn, numbers []uint64, r *boardpb.Result) {
 			size = spare(grant, size)
 			r.Results = append(r.Results, grant)
 		case one == nil:
-			r.Results = append(r.Results, recallOne(txnOp(op), numbers[0]))
+			r.Results = append(r.Results, recallOne(op, numbers[0]))
 		case one.GetPost() != nil:
 			r.Results = append(r.Results, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: state.MessageKey(numbers[0]), Version: numbers[0]})
 		default:
@@ -220,8 +165,9 @@ func wroteFile(one *boardpb.Command, number, n uint64) *boardpb.Result {
 }
 
 // recallOne rebuilds the answer to one operation of a txn.
-func recallOne(op any, number uint64) *boardpb.Result {
-	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: opKeys(op)[0], Version: number}
+func recallOne(member *boardpb.TxnOp, number uint64) *boardpb.Result {
+	d, op := operationOf(member.GetOp())
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: d.key(op), Version: number}
 	if g, ok := op.(interface{ GetGeneration() uint64 }); ok {
 		r.Generation = g.GetGeneration()
 	}
@@ -256,9 +202,17 @@ func grantedThen(x *state.Txn, key string, generation uint64) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: generation, ValueGone: true}
 }
 
-func recallClaim(x *state.Txn, r *boardpb.Result) {
+func recallClaim(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	if keys := x.Command().GetClaim().GetKeys(); len(keys) > 0 {
+		recallClaims(x, keys, k.Numbers, r)
+		return
+	}
+	if k.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return
+	}
+	r.Limit = 0
 	recallValue(x, r)
-	recallAttempts(x, r)
+	recallRenewal(x, k, r)
 	describeInputs(x, r, x.Lease(r.Key))
 	for _, p := range x.Lease(r.Key).GetPrevious() {
 		if p.Generation < r.Generation {
@@ -267,9 +221,16 @@ func recallClaim(x *state.Txn, r *boardpb.Result) {
 	}
 }
 
-func recallAttempts(x *state.Txn, r *boardpb.Result) {
-	if l := x.Lease(r.Key); l.GetGeneration() == r.Generation {
+func recallRenewal(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	recallDuration(x, k, r)
+	if l := x.Lease(r.Key); k.Outcome == boardpb.Outcome_OUTCOME_OK && l.GetGeneration() == r.Generation {
 		r.Attempts = l.GetAttempts()
+	}
+}
+
+func recallDuration(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+		r.DurationMs, r.Got = int64(k.Got), 0
 	}
 }
 
@@ -297,23 +258,20 @@ type numbers struct{ version, generation uint64 }
 // numbersNamed finds the version and generation that the caller named for the key of
 // the answer.
 func numbersNamed(c *boardpb.Command, r *boardpb.Result) numbers {
-	op := plainOp(c)
+	d, op := operationOf(c.Op)
 	if t := c.GetTxn(); t != nil {
 		switch {
 		case r.FailedGuard != nil:
 			g := t.Guards[*r.FailedGuard]
 			return numbers{g.GetVersion().GetVersion(), g.GetLease().GetGeneration()}
 		case r.FailedOp != nil:
-			op = txnOp(t.Ops[*r.FailedOp])
+			d, op = operationOf(t.Ops[*r.FailedOp].GetOp())
 		}
 	}
-	if h := c.GetHeartbeat(); h != nil {
-		op = h
-	}
-	if p := phaseOp(c); p != nil {
-		op = p
-	}
 	var n numbers
+	if d.key(op) == "" {
+		return n
+	}
 	if v, ok := op.(interface{ GetIfVersion() uint64 }); ok {
 		n.version = v.GetIfVersion()
 	}
@@ -329,7 +287,7 @@ func numbersNamed(c *boardpb.Command, r *boardpb.Result) numbers {
 	if w, ok := op.(interface{ GetFence() *boardpb.LeaseRef }); ok && w.GetFence().GetKey() == r.Key {
 		n.generation = w.GetFence().GetGeneration()
 	}
-	if ref := fileFence(Answered(c, r)); ref != nil && ref.Key == r.Key {
+	if ref := fileFence(op); ref != nil && ref.Key == r.Key {
 		n.generation = ref.GetGeneration()
 	}
 	return n
@@ -337,28 +295,6 @@ func numbersNamed(c *boardpb.Command, r *boardpb.Result) numbers {
 
 // bodyKey is the key that a command's body names, if it is one.
 func bodyKey(c *boardpb.Command) string {
-	switch o := c.Op.(type) {
-	case *boardpb.Command_Txn, *boardpb.Command_ClaimNext, *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive:
-		return ""
-	case *boardpb.Command_Heartbeat:
-		return o.Heartbeat.Key
-	case *boardpb.Command_Reopen:
-		return o.Reopen.Key
-	case *boardpb.Command_Unpark:
-		return o.Unpark.Key
-	case *boardpb.Command_ForceRelease:
-		return o.ForceRelease.Key
-	case *boardpb.Command_ReportConflict:
-		return o.ReportConflict.Key
-	}
-	if len(c.GetClaim().GetKeys()) > 0 {
-		return ""
-	}
-	if keys := opKeys(plainOp(c)); len(keys) > 0 {
-		return keys[0]
-	}
-	if op := FileOp(c); op != nil {
-		return op.GetPath()
-	}
-	return phaseKey(c)
+	op, o := operationOf(c.Op)
+	return op.key(o)
 }

@@ -9,6 +9,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operation receipts.
+var receiptsOp = newOp(operation[*boardpb.Receipts]{role: nodesOnly, check: checkReceipts, apply: Receipts})
+
 // checkReceipts looks at the shape of what a node gathered (SPEC F-26).
 func checkReceipts(o *boardpb.Receipts) *boardpb.Result {
 	switch n := len(o.Receipts); {

@@ -9,6 +9,16 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operations of a restore.
+var (
+	restorePartOp  = newOp(operation[*boardpb.RestorePart]{role: operators, check: checkPart, manage: RestorePart})
+	boardRestoreOp = newOp(operation[*boardpb.BoardRestore]{role: operators, flags: recallsAll, recall: recallNewBoard, manage: BoardRestore, build: buildRestored,
+		jobName: func(o *boardpb.BoardRestore) string { return "the restore of board " + o.Name },
+		check: func(o *boardpb.BoardRestore) *boardpb.Result {
+			return firstBad(checkNamed("name", o.Name), checkRestore(o))
+		}})
+)
+
 // RestorePart keeps a part of a restore. There is one restore at a time: the first part of
 // another one drops what was there. A part that came already, the same bytes, is answered alike.
 func RestorePart(s *state.State, c *boardpb.Command, o *boardpb.RestorePart) *boardpb.Result {

@@ -8,6 +8,14 @@ import (
 	"raftboard/fsm/state"
 )
 
+const (
+	kvSurface         = boardpb.Surface_SURFACE_KV
+	leaseSurface      = boardpb.Surface_SURFACE_LEASE
+	phaseSurface      = boardpb.Surface_SURFACE_PHASE
+	transcriptSurface = boardpb.Surface_SURFACE_TRANSCRIPT
+	fileSurface       = boardpb.Surface_SURFACE_FILE
+)
+
 // surfaceLead begins the field of a refusal that names a surface which the board is without.
 const surfaceLead = "without "
 
@@ -40,47 +48,12 @@ func Offered(x *state.Txn) *boardpb.Result {
 
 // surfacesOf are those that a command belongs to; none are loops, and what concerns every record.
 func surfacesOf(c *boardpb.Command) (all []boardpb.Surface) {
-	switch c.Op.(type) {
-	case *boardpb.Command_Txn:
-		for _, op := range c.GetTxn().Ops {
-			if one := Alone(c, op); one != nil {
-				all = append(all, surfacesOf(one)...)
-			} else {
-				all = append(all, surfaceOf(txnOp(op)))
-			}
+	eachOperation(c, func(op *descriptor, _ any) {
+		if all = append(all, op.surface); op.has(alsoKV) {
+			all = append(all, kvSurface)
 		}
-		return all
-	case *boardpb.Command_Heartbeat, *boardpb.Command_ClaimNext, *boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_ForceRelease:
-		return append(all, boardpb.Surface_SURFACE_LEASE)
-	case *boardpb.Command_Enqueue, *boardpb.Command_Purge:
-		return append(all, boardpb.Surface_SURFACE_KV, boardpb.Surface_SURFACE_LEASE)
-	case *boardpb.Command_PhaseDefine, *boardpb.Command_PhaseSettle:
-		return append(all, boardpb.Surface_SURFACE_PHASE)
-	case *boardpb.Command_Post, *boardpb.Command_CommitDelta, *boardpb.Command_NotePresent, *boardpb.Command_DropConversation,
-		*boardpb.Command_ImportWatermarks, *boardpb.Command_PostDigest, *boardpb.Command_ArchiveMessages:
-		return append(all, boardpb.Surface_SURFACE_TRANSCRIPT)
-	case *boardpb.Command_MemberStart, *boardpb.Command_MemberEnd:
-		return append(all, boardpb.Surface_SURFACE_FILE)
-	}
-	switch {
-	case FileOp(c) != nil || looks(c):
-		return append(all, boardpb.Surface_SURFACE_FILE)
-	case phaseOp(c) != nil:
-		return append(all, boardpb.Surface_SURFACE_PHASE)
-	}
-	return append(all, surfaceOf(plainOp(c)))
-}
-
-func surfaceOf(op any) boardpb.Surface {
-	switch op.(type) {
-	case *boardpb.Set, *boardpb.Append, *boardpb.Delete:
-		return boardpb.Surface_SURFACE_KV
-	case *boardpb.Claim, *boardpb.Release, *boardpb.Complete, *boardpb.Fail:
-		return boardpb.Surface_SURFACE_LEASE
-	case *boardpb.PhaseWrite:
-		return boardpb.Surface_SURFACE_PHASE
-	}
-	return boardpb.Surface_SURFACE_UNSPECIFIED
+	})
+	return all
 }
 
 // checkWithout refuses settings that switch off what is no surface of its own.

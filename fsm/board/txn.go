@@ -1,9 +1,34 @@
 package board
 
 import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
+
+// constant: the operation txn. Its members decide its level, surfaces and audit; see eachOperation.
+var txnOp = newOp(operation[*boardpb.Txn]{role: writers, flags: says, checkWith: checkTxn, recall: recallTxn,
+	keys: func(o *boardpb.Txn) []string {
+		keys := guardKeys(o)
+		for _, member := range o.Ops {
+			op, o := operationOf(member.GetOp())
+			keys = append(keys, op.keys(o)...)
+		}
+		return keys
+	},
+	reach: func(o *boardpb.Txn) Reach {
+		want := Reach{Keys: guardKeys(o)}
+		for _, member := range o.Ops {
+			op, o := operationOf(member.GetOp())
+			one := op.reach(o)
+			want.Keys, want.Whole = append(want.Keys, one.Keys...), want.Whole || one.Whole
+		}
+		return want
+	}})
 
 // Txn runs several operations on one board, all or nothing, at one rev (SPEC KV-9). Each
 // operation is checked against what the ones before it left. Those that are not of keys and
@@ -21,7 +46,8 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 	for i, op := range o.Ops {
 		r := more(x, op)
 		if r == nil {
-			r = Apply(x, txnOp(op))
+			member, o := operationOf(op.GetOp())
+			r = member.apply(x, o)
 		}
 		if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 			n := uint32(i)
@@ -39,33 +65,19 @@ func Txn(x *state.Txn, o *boardpb.Txn, more func(x *state.Txn, op *boardpb.TxnOp
 // Alone is an operation of a txn on the transcript or on files as a command of its own, of the same
 // caller; nil for any other operation.
 func Alone(c *boardpb.Command, op *boardpb.TxnOp) *boardpb.Command {
-	one := &boardpb.Command{}
-	switch o := op.GetOp().(type) {
-	case *boardpb.TxnOp_Post:
-		one.Op = &boardpb.Command_Post{Post: o.Post}
-	case *boardpb.TxnOp_FileCreate:
-		one.Op = &boardpb.Command_FileCreate{FileCreate: o.FileCreate}
-	case *boardpb.TxnOp_FileStrReplace:
-		one.Op = &boardpb.Command_FileStrReplace{FileStrReplace: o.FileStrReplace}
-	case *boardpb.TxnOp_FileInsert:
-		one.Op = &boardpb.Command_FileInsert{FileInsert: o.FileInsert}
-	case *boardpb.TxnOp_FileAppend:
-		one.Op = &boardpb.Command_FileAppend{FileAppend: o.FileAppend}
-	case *boardpb.TxnOp_FileDelete:
-		one.Op = &boardpb.Command_FileDelete{FileDelete: o.FileDelete}
-	case *boardpb.TxnOp_FileRename:
-		one.Op = &boardpb.Command_FileRename{FileRename: o.FileRename}
-	default:
+	member, o := operationOf(op.GetOp())
+	if !member.has(runsAlone) {
 		return nil
 	}
-	return &boardpb.Command{Board: c.Board, Actor: c.Actor, Loop: c.Loop, Seq: c.Seq, Floor: c.Floor, IdempotencyKey: c.IdempotencyKey,
-		CallId: c.CallId, Op: one.Op}
+	one := &boardpb.Command{Board: c.Board, Actor: c.Actor, Loop: c.Loop, Seq: c.Seq, Floor: c.Floor, IdempotencyKey: c.IdempotencyKey, CallId: c.CallId}
+	one.ProtoReflect().Set(member.arm, protoreflect.ValueOfMessage(o.(proto.Message).ProtoReflect()))
+	return one
 }
 
 // Answered is the command that an answer speaks of: where a txn was refused for an operation that
 // can be alone, that one.
 func Answered(c *boardpb.Command, r *boardpb.Result) *boardpb.Command {
-	if r.FailedOp != nil && c.GetEnqueue() == nil {
+	if r.FailedOp != nil && c.GetTxn() != nil {
 		if one := Alone(c, c.GetTxn().GetOps()[*r.FailedOp]); one != nil {
 			return one
 		}
@@ -74,25 +86,7 @@ func Answered(c *boardpb.Command, r *boardpb.Result) *boardpb.Command {
 }
 
 // Apply runs one operation that may also stand in a txn.
-func Apply(x *state.Txn, op any) *boardpb.Result {
-	switch o := op.(type) {
-	case *boardpb.Set:
-		return Set(x, o)
-	case *boardpb.Append:
-		return Append(x, o)
-	case *boardpb.Delete:
-		return Delete(x, o)
-	case *boardpb.Claim:
-		return Claim(x, o)
-	case *boardpb.Release:
-		return Release(x, o)
-	case *boardpb.Complete:
-		return Complete(x, o)
-	case *boardpb.Fail:
-		return Fail(x, o)
-	}
-	panic("board: an operation without a case passed Check")
-}
+func Apply(x *state.Txn, op any) *boardpb.Result { return descriptorOf(op).apply(x, op) }
 
 // holdsGuard answers nil if the guard holds, else what is there.
 func holdsGuard(x *state.Txn, g *boardpb.Guard) *boardpb.Result {
@@ -132,4 +126,16 @@ func holdsGuard(x *state.Txn, g *boardpb.Guard) *boardpb.Result {
 		r.Field = field
 	}
 	return r
+}
+
+func guardKeys(o *boardpb.Txn) (keys []string) {
+	for _, g := range o.Guards {
+		key, _ := guardKey(g)
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+func claimsInTxn(c *boardpb.Command) bool {
+	return slices.ContainsFunc(c.GetTxn().GetOps(), func(op *boardpb.TxnOp) bool { return op.GetClaim() != nil })
 }

@@ -10,6 +10,38 @@ import (
 	"raftboard/fsm/state"
 )
 
+// constant: the operations that claim, or end a wait.
+var (
+	claimOp = newOp(operation[*boardpb.Claim]{role: writers, surface: leaseSurface, flags: needsLoop, keys: state.ClaimedKeys, recall: recallClaim, apply: Claim,
+		usesLevel2: func(o *boardpb.Claim) bool { return o.GetConfirmMs() != 0 },
+		reach:      func(o *boardpb.Claim) Reach { return Reach{Keys: state.ClaimedKeys(o)} },
+		key: func(o *boardpb.Claim) string {
+			if len(o.Keys) > 0 {
+				return ""
+			}
+			return o.Key
+		},
+		checkWith: func(c *boardpb.Command, o *boardpb.Claim) *boardpb.Result {
+			return firstBad(checkKeys(o), checkDuration("duration_ms", o.DurationMs), checkConfirm(o.ConfirmMs, o.WaitMs), checkWait(c, o.WaitMs, state.MaxWaitMs))
+		}})
+	claimNextOp = newOp(operation[*boardpb.ClaimNext]{role: writers, surface: leaseSurface, flags: needsLoop, recall: recallClaim, apply: ClaimNext,
+		usesLevel2: func(o *boardpb.ClaimNext) bool { return o.GetConfirmMs() != 0 },
+		reach:      func(o *boardpb.ClaimNext) Reach { return reachKeys(o.Pattern) },
+		checkWith: func(c *boardpb.Command, o *boardpb.ClaimNext) *boardpb.Result {
+			if _, why := state.ParsePattern(o.Pattern); why != "" {
+				return bad("pattern", "pattern %+q: %s", o.Pattern, why)
+			}
+			return firstBad(checkDuration("duration_ms", o.DurationMs), checkWait(c, o.WaitMs, state.MaxWaitMs), checkConfirm(o.ConfirmMs, o.WaitMs))
+		}})
+	waitCancelOp = newOp(operation[*boardpb.WaitCancel]{role: writers, flags: needsLoop, reach: noKeys[*boardpb.WaitCancel], apply: WaitCancel,
+		check: func(o *boardpb.WaitCancel) *boardpb.Result {
+			if (o.Seq > 0) == (o.IdempotencyKey != "") {
+				return bad("seq", "either the seq or the idempotency key of a claim that waits")
+			}
+			return nil
+		}})
+)
+
 // Claim grants leases of keys, or answers what is in the way. With a wait it stays, as a record of
 // the board, until that is gone or its time is up (SPEC LS-16).
 func Claim(x *state.Txn, o *boardpb.Claim) *boardpb.Result {

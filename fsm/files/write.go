@@ -172,25 +172,20 @@ func appended(f *boardpb.File, o *boardpb.FileAppend) string {
 // it is on a board, nil if there is none. The text is "" where the one it has does not allow the
 // write; edits is false for every other command.
 func Preview(b *state.Board, c *boardpb.Command) (f *boardpb.File, text string, edits bool) {
-	switch c.Op.(type) {
-	case *boardpb.Command_FileStrReplace, *boardpb.Command_FileInsert, *boardpb.Command_FileAppend:
-	default:
+	if c.GetFileStrReplace() == nil && c.GetFileInsert() == nil && c.GetFileAppend() == nil {
 		return nil, "", false
 	}
 	if b != nil {
 		f = b.FileAt(board.FileOp(c).GetPath())
 	}
-	switch o := c.Op.(type) {
-	case *boardpb.Command_FileAppend:
-		text = appended(f, o.FileAppend)
-	case *boardpb.Command_FileStrReplace:
-		if f != nil {
-			text, _ = replaced(f, o.FileStrReplace)
-		}
-	case *boardpb.Command_FileInsert:
-		if f != nil {
-			text, _ = inserted(f, o.FileInsert)
-		}
+	switch {
+	case c.GetFileAppend() != nil:
+		text = appended(f, c.GetFileAppend())
+	case f == nil:
+	case c.GetFileInsert() != nil:
+		text, _ = inserted(f, c.GetFileInsert())
+	default:
+		text, _ = replaced(f, c.GetFileStrReplace())
 	}
 	return f, text, true
 }

@@ -20,16 +20,13 @@ func Audit(x *state.Txn, c *boardpb.Command, r *boardpb.Result) {
 	if x.ClosedRev() > 0 {
 		return
 	}
-	if a := audited(x, c); a != nil {
-		record(x, c, r, a)
-	}
 	seen := map[string]bool{}
-	for _, op := range c.GetTxn().GetOps() {
-		if o := op.GetPhaseWrite(); o != nil && !seen[o.Phase] {
-			seen[o.Phase] = true
-			record(x, c, r, &boardpb.AuditRecord{Operation: boardpb.AuditOperation_AUDIT_OPERATION_WRITE, Phase: o.Phase})
+	board.Audited(x, c, func(a *boardpb.AuditRecord) {
+		if !seen[a.Phase] {
+			seen[a.Phase] = true
+			record(x, c, r, a)
 		}
-	}
+	})
 }
 
 func record(x *state.Txn, c *boardpb.Command, r *boardpb.Result, a *boardpb.AuditRecord) {
@@ -44,45 +41,6 @@ func record(x *state.Txn, c *boardpb.Command, r *boardpb.Result, a *boardpb.Audi
 	keys, omitted := x.Modified(a.Phase)
 	a.KeysModified, a.KeysOmitted = keys, uint32(omitted)
 	x.PutAudit(a)
-}
-
-// audited names the operation and the phase of a command, or is nil.
-func audited(x *state.Txn, c *boardpb.Command) *boardpb.AuditRecord {
-	of := func(op boardpb.AuditOperation, phase string) *boardpb.AuditRecord {
-		return &boardpb.AuditRecord{Operation: op, Phase: phase}
-	}
-	switch o := c.Op.(type) {
-	case *boardpb.Command_PhaseDefine:
-		var ids []string
-		for _, p := range o.PhaseDefine.Phases {
-			ids = append(ids, p.Id)
-		}
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_DEFINE, strings.Join(ids, ","))
-	case *boardpb.Command_PhaseLock:
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_LOCK, o.PhaseLock.Phase)
-	case *boardpb.Command_PhaseRenew:
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_RENEW, o.PhaseRenew.Phase)
-	case *boardpb.Command_PhaseUnlock:
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_UNLOCK, o.PhaseUnlock.Phase)
-	case *boardpb.Command_PhaseWrite:
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_WRITE, o.PhaseWrite.Phase)
-	case *boardpb.Command_PhaseComplete:
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_COMPLETE, o.PhaseComplete.Phase)
-	case *boardpb.Command_PhaseReopen:
-		return of(boardpb.AuditOperation_AUDIT_OPERATION_REOPEN, o.PhaseReopen.Phase)
-	case *boardpb.Command_PhaseResolve:
-		a := of(boardpb.AuditOperation_AUDIT_OPERATION_RESOLVE, o.PhaseResolve.Phase)
-		a.Strategy = strings.ToLower(strings.TrimPrefix(o.PhaseResolve.Strategy.String(), "PHASE_STRATEGY_"))
-		return a
-	case *boardpb.Command_PhaseSettle:
-		a := of(boardpb.AuditOperation_AUDIT_OPERATION_RESOLVE, x.PhaseConflict(o.PhaseSettle.Conflict).GetPhase())
-		a.Strategy = "data"
-		if o.PhaseSettle.KeepCurrent {
-			a.Strategy = "keep_current"
-		}
-		return a
-	}
-	return nil
 }
 
 // outcome is a result in the words of the audit.

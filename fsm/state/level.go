@@ -23,6 +23,8 @@ func (b *Board) AtLevel(level uint32) bool { return b.view.cluster.Level >= leve
 // isLevel2Field lists the fields of stored records that feature level 1 does not have.
 func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 	switch n := d.Number(); d.ContainingMessage().Name() {
+	case "SnapshotRecord":
+		return n >= 70 && d.ContainingOneof() != nil
 	case "Namespace":
 		return n >= 12
 	case "Entry":
@@ -43,6 +45,8 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 		return n >= 11
 	case "FileWait":
 		return n >= 4
+	case "FileSeen":
+		return n >= 5
 	case "Member":
 		return n >= 30
 	case "Usage":
@@ -53,7 +57,7 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
-	if isOfJob(r) || hasLevel2Field(r.ProtoReflect()) {
+	if hasLevel2Field(r.ProtoReflect()) {
 		return Level2
 	}
 	return 1

@@ -100,6 +100,11 @@ func level2Feature(r *boardpb.SnapshotRecord) string {
 		if v.Posted.Archived != nil {
 			return fmt.Sprintf("archived messages (msg:%d)", v.Posted.Message.Sequence)
 		}
+	case *boardpb.SnapshotRecord_Entry, *boardpb.SnapshotRecord_Event: // too many for reflection
+	default:
+		if arm := r.ProtoReflect().WhichOneof(recordArms); isLevel2Field(arm) && !isOfJob(r) {
+			return string(arm.Name()) + " records"
+		}
 	}
 	return ""
 }

@@ -1,0 +1,163 @@
+package board
+
+import (
+	"reflect"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// operation says all that the state machine asks about one kind of command. O is its message, whose arm of
+// Command.op gives it its name. Only role is required: a function that is left out answers nothing.
+type operation[O any] struct {
+	level   uint32          // the feature level that introduced it; 0 means 1
+	role    role            // who may send it
+	surface boardpb.Surface // a board without this surface refuses it
+	flags   flags
+
+	usesLevel2 func(O) bool                              // tells whether the message sets a field that feature level 2 added
+	check      func(O) *boardpb.Result                   // refuses what is malformed whatever the state is
+	checkWith  func(*boardpb.Command, O) *boardpb.Result // does the same after check, for what depends on the envelope
+
+	// These and usesLevel2 also see messages that check refuses.
+	key       func(O) string             // what the answer is about, so that a remembered answer need not store it
+	keys      func(O) []string           // whose leases expire first if they are due
+	storedKey func(*state.Txn, O) string // one more of those, which only the state knows
+	loops     func(O) []string           // which expire first if they are due, besides the caller's
+	reach     func(O) Reach              // the keys that a credential must cover; without it, the whole board
+	board     func(O) string             // the one board that an operation of the cluster is about
+
+	audit  func(*state.Txn, O) *boardpb.AuditRecord         // starts its record in the audit of phases
+	recall func(*state.Txn, *boardpb.Kept, *boardpb.Result) // completes an answer that is given again
+
+	// An operation sets apply, or manage if it belongs to the cluster. It sets neither if its function is in
+	// a package that imports this one.
+	apply  func(*state.Txn, O) *boardpb.Result
+	manage func(*state.State, *boardpb.Command, O) *boardpb.Result
+
+	// An operation that can run as a job names the job, and may build a board in a scratch state.
+	jobName func(O) string
+	build   func(*state.State, *boardpb.Command, O) *boardpb.Result
+}
+
+type flags uint
+
+const (
+	says       flags = 1 << iota // it stores or deletes what an agent says, so hooks see the texts of its message
+	needsLoop                    // it makes or uses a lease, whose holder is a loop
+	onlyLooks                    // a closed board still answers it
+	alsoKV                       // it needs the surface kv besides its own
+	namesFile                    // its key is the path of a file
+	runsAlone                    // in a txn it runs as a command of its own; see Alone
+	recallsAll                   // recall replaces what a repeated answer gets by its outcome
+)
+
+// descriptor is an operation whose message type is hidden, so that all fit in one list.
+type descriptor struct {
+	operation[any]
+	message             reflect.Type
+	arm                 protoreflect.FieldDescriptor
+	cluster, namesBoard bool
+}
+
+// newOp turns an operation into an entry of the list.
+func newOp[O proto.Message](op operation[O]) *descriptor {
+	if op.reach == nil {
+		op.reach = func(O) Reach { return Reach{Whole: true} }
+	}
+	d := &descriptor{message: reflect.TypeFor[O](), cluster: op.manage != nil, namesBoard: op.board != nil, operation: operation[any]{
+		level: max(op.level, 1), role: op.role, surface: op.surface, flags: op.flags, recall: op.recall,
+		usesLevel2: untyped(op.usesLevel2), check: untyped(op.check), checkWith: untyped2(op.checkWith),
+		key: untyped(op.key), keys: untyped(op.keys), storedKey: untyped2(op.storedKey), loops: untyped(op.loops),
+		reach: untyped(op.reach), board: untyped(op.board), audit: untyped2(op.audit), apply: untyped2(op.apply),
+		manage: untyped3(op.manage), jobName: untyped(op.jobName), build: untyped3(op.build)}}
+	var message O
+	arms := new(boardpb.Command).ProtoReflect().Descriptor().Fields()
+	for i := range arms.Len() {
+		if arms.Get(i).Message() == message.ProtoReflect().Descriptor() {
+			d.arm = arms.Get(i)
+		}
+	}
+	return d
+}
+
+func untyped[O, R any](f func(O) R) func(any) R {
+	if f == nil {
+		return func(any) (none R) { return none }
+	}
+	return func(o any) R { return f(o.(O)) }
+}
+
+func untyped2[A, O, R any](f func(A, O) R) func(A, any) R {
+	if f == nil {
+		return func(A, any) (none R) { return none }
+	}
+	return func(a A, o any) R { return f(a, o.(O)) }
+}
+
+func untyped3[A, B, O, R any](f func(A, B, O) R) func(A, B, any) R {
+	return func(a A, b B, o any) R { return f(a, b, o.(O)) }
+}
+
+func (d *descriptor) has(f flags) bool { return d.flags&f != 0 }
+
+// checkFirst returns a check that runs rest, which may be nil, only if first accepts the message.
+func checkFirst[O any](first, rest func(O) *boardpb.Result) func(O) *boardpb.Result {
+	return func(o O) *boardpb.Result {
+		if r := first(o); r != nil || rest == nil {
+			return r
+		}
+		return rest(o)
+	}
+}
+
+// operationOf returns the descriptor and the message of a Command's or a TxnOp's Op.
+func operationOf(arm any) (*descriptor, any) {
+	if arm == nil {
+		return noOp, (*boardpb.TxnOp)(nil)
+	}
+	o := reflect.ValueOf(arm).Elem().Field(0).Interface() // protobuf wraps each arm in a struct of one field
+	return descriptorOf(o), o
+}
+
+// hasFlag tells whether the operation of a command has a flag.
+func hasFlag(c *boardpb.Command, f flags) bool {
+	op, _ := operationOf(c.GetOp())
+	return op.has(f)
+}
+
+// eachOperation visits the members of a txn, or the operation of any other command.
+func eachOperation(c *boardpb.Command, visit func(op *descriptor, o any)) {
+	if c.GetTxn() == nil {
+		visit(operationOf(c.GetOp()))
+	}
+	for _, member := range c.GetTxn().GetOps() {
+		visit(operationOf(member.GetOp()))
+	}
+}
+
+// RequiredLevel is the feature level that a command needs.
+func RequiredLevel(c *boardpb.Command) uint32 {
+	level := uint32(1)
+	eachOperation(c, func(op *descriptor, o any) {
+		if level = max(level, op.level); op.usesLevel2(o) {
+			level = max(level, state.Level2)
+		}
+	})
+	return level
+}
+
+// Run applies a command of a board. It returns nil if the operation's function is in another package.
+func Run(x *state.Txn, c *boardpb.Command) *boardpb.Result {
+	op, o := operationOf(c.Op)
+	return op.apply(x, o)
+}
+
+// Manage applies a command of the cluster.
+func Manage(s *state.State, c *boardpb.Command) *boardpb.Result {
+	op, o := operationOf(c.Op)
+	return op.manage(s, c, o)
+}

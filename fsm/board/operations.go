@@ -1,0 +1,41 @@
+package board
+
+import (
+	"reflect"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// constant: the one list of operations. Its order does not matter.
+var operations = byMessage(
+	leadOp, tickOp, levelOp, nodePutOp, nodeDropOp, clusterSetOp,
+	boardCreateOp, boardSetOp, boardCompactOp, boardDeleteOp, boardForkOp, boardCloseOp,
+	restorePartOp, boardRestoreOp, credentialPutOp, credentialRevokeOp, forgetLanesOp,
+	loopOpenOp, loopKeepaliveOp, loopCloseOp, executionBeginOp,
+	setOp, appendOp, deleteOp, txnOp, reportConflictOp, invalidateOp, receiptsOp,
+	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
+	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp,
+	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,
+	phaseReopenOp, phaseResolveOp, phaseSettleOp,
+	postOp, commitDeltaOp, notePresentOp, dropConversationOp, importWatermarksOp, postDigestOp, archiveMessagesOp,
+	fileViewOp, fileCreateOp, fileStrReplaceOp, fileInsertOp, fileAppendOp, fileDeleteOp,
+	fileRenameOp, fileNoticeOp, fileInstructionsOp, fileWaitOp, memberStartOp, memberEndOp,
+)
+
+var noOp = newOp(operation[*boardpb.TxnOp]{role: writers}) // constant: stands in where no operation is set
+
+func byMessage(list ...*descriptor) map[reflect.Type]*descriptor {
+	index := make(map[reflect.Type]*descriptor, len(list))
+	for _, d := range list {
+		index[d.message] = d
+	}
+	return index
+}
+
+// descriptorOf finds an operation by its message. Functions in the list call it too, which Go would reject
+// as an initialization cycle if the call did not go through an interface.
+func descriptorOf(o any) *descriptor { return interface{ find(any) *descriptor }(finder{}).find(o) }
+
+type finder struct{}
+
+func (finder) find(o any) *descriptor { return operations[reflect.TypeOf(o)] }
