@@ -12,7 +12,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // Format is the format of batches and snapshots that this binary writes.

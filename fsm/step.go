@@ -12,7 +12,7 @@ import (
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // machine is the deterministic function: (state, stamp, command) → result. It knows no

@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // write is a set or an append on its way through the checks of SPEC F-20.

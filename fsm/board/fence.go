@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 func idempotencyID(principal, key string) string { return principal + "!" + key }

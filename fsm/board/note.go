@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // orchestratorRole is who is told of what workers could not settle among themselves.

@@ -5,7 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // nextNow grants the most urgent ready item of a pattern: picking and granting are one operation.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // Commit applies what was staged: first the records with their digests, then the orders

@@ -5,7 +5,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // ClusterBoard names the cluster where a board is expected.

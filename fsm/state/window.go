@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 var keptTable = new(plainTable[*boardpb.Kept]) // constant: answers to idempotency keys

@@ -12,7 +12,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // Said is a trace with what a fold needs to know of its message.

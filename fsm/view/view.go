@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/jepsen/planted"
+	"raftboard/internal/planted"
 )
 
 // View is what a worker is shown of a board.
