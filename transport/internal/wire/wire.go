@@ -168,7 +168,7 @@ func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	secure := tls.Client(conn, w.Files.Dialling(host))
 	if err := secure.HandshakeContext(ctx); err != nil {
-		conn.Close()
+		_ = conn.Close()
 		return nil, err
 	}
 	return raftConn{secure}, nil

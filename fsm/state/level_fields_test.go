@@ -1,0 +1,31 @@
+package state
+
+import (
+	"testing"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An import with a field that isLevel2Field misses is accepted by new nodes and refused by old ones.
+func TestLevel1StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
+	const released = 506
+	seen := map[protoreflect.FullName]bool{}
+	var visit func(protoreflect.MessageDescriptor)
+	visit = func(m protoreflect.MessageDescriptor) {
+		for i := range m.Fields().Len() {
+			d := m.Fields().Get(i)
+			if seen[d.FullName()] || isLevel2Field(d) {
+				continue
+			}
+			if seen[d.FullName()] = true; d.Message() != nil {
+				visit(d.Message())
+			}
+		}
+	}
+	visit(new(boardpb.SnapshotRecord).ProtoReflect().Descriptor())
+	if len(seen) != released {
+		t.Errorf("level 1 has %d stored fields, and was released with %d: list each new field in isLevel2Field", len(seen), released)
+	}
+}
