@@ -6,6 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Read returns the file's text without a byte order mark and surrounding white space.
@@ -15,8 +18,11 @@ func Read(path string) (string, error) {
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() >= 0 {
 		err = fmt.Errorf("%w; let uid %d read it (in Kubernetes, set fsGroup)", err, os.Geteuid())
 	}
+	if err == nil { // Windows PowerShell's > writes UTF-16
+		data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	}
 	if err != nil {
 		return "", fmt.Errorf("the token file cannot be read: %w", err)
 	}
-	return strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff")), nil
+	return strings.TrimSpace(string(data)), nil
 }
