@@ -82,7 +82,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	if c.node != nil {
 		return c.callInProcess(ctx, req)
 	}
-	if err := cmp.Or(checkEncoding(req.apply), checkEncoding(req.read)); err != nil {
+	if err := cmp.Or(c.checkEncoding(req.apply), c.checkEncoding(req.read)); err != nil {
 		return answer{}, err
 	}
 	start := time.Now()

@@ -15,8 +15,11 @@ import (
 
 // checkEncoding refuses a request with a string that is not UTF-8. gRPC cannot encode it, and would
 // break the stream that other calls share, at every try.
-func checkEncoding(request proto.Message) error {
-	_, err := proto.Marshal(request) // much faster than the walk below
+func (c *Client) checkEncoding(request proto.Message) error {
+	buffer := c.buffers.Get().(*[]byte)
+	defer c.buffers.Put(buffer)
+	var err error
+	*buffer, err = proto.MarshalOptions{}.MarshalAppend((*buffer)[:0], request) // much faster than the walk below
 	if err == nil {
 		return nil
 	}
@@ -35,8 +38,8 @@ func checkEncoding(request proto.Message) error {
 }
 
 // checkUnary applies checkEncoding to every unary call.
-func checkUnary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-	if err := checkEncoding(request.(proto.Message)); err != nil {
+func (c *Client) checkUnary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	if err := c.checkEncoding(request.(proto.Message)); err != nil {
 		return err
 	}
 	return invoke(ctx, method, request, reply, conn, opts...)

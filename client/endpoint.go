@@ -82,7 +82,7 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 			return nc, err
 		}),
 		c.tokens().option(),
-		grpc.WithUnaryInterceptor(checkUnary),
+		grpc.WithUnaryInterceptor(c.checkUnary),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // retries live in do.go alone
 		grpc.WithConnectParams(grpc.ConnectParams{

@@ -98,7 +98,7 @@ func (b *Board) export(ctx context.Context, ep *endpoint, x *exportWriter) error
 	b.mu.Lock()
 	req := &wirepb.ExportRequest{Board: b.name, Incarnation: b.incarnation}
 	b.mu.Unlock()
-	if err := checkEncoding(req); err != nil {
+	if err := b.c.checkEncoding(req); err != nil {
 		return err
 	}
 	stream, err := ep.board.Export(ctx, req)

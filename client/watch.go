@@ -108,7 +108,7 @@ type Watch struct {
 func (b *Board) Watch(ctx context.Context, opts WatchOptions) (*Watch, error) {
 	w := &Watch{b: b, opts: opts, given: ctx.Done(), out: make(chan told, watchBuffer), opened: make(chan struct{}), next: opts.FromRev,
 		whole: !opts.Snapshot}
-	if err := checkEncoding(w.request()); err != nil {
+	if err := b.c.checkEncoding(w.request()); err != nil {
 		return nil, err
 	}
 	if opts.NoFollow && opts.FromRev > 0 {
