@@ -90,6 +90,8 @@ func (d *recordDecoder) version(b []byte, e *boardpb.Entry) bool {
 			e.First = f.number != 0
 		case f.is(19, protowire.VarintType):
 			e.Appended = f.number != 0
+		case f.is(20, protowire.VarintType):
+			e.Keep = f.number != 0
 		default:
 			return false
 		}

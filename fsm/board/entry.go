@@ -23,15 +23,16 @@ type write struct {
 	fence      *boardpb.LeaseRef
 	cites      []string
 	summary    string
+	keep       bool // the key outlives the item of forClaim
 	unique     bool // an item that is there already is not added again, where the namespace says so
 	always     bool // the result of a finished item: may use the reserve above the cap
 }
 
 // constant: the operations on entries.
 var (
-	setOp = keyOp(operation[*boardpb.Set]{role: writers, surface: kvSurface, flags: says, check: checkSet, apply: Set,
+	setOp = keyOp(operation[*boardpb.Set]{role: writers, surface: kvSurface, flags: says, check: checkSet, apply: Set, usesLevel2: (*boardpb.Set).GetKeep,
 		keys: func(o *boardpb.Set) []string { return refKeys(o.Key, o.Fence, o.ForClaim) }})
-	appendOp = keyOp(operation[*boardpb.Append]{role: writers, surface: kvSurface, flags: says, apply: Append,
+	appendOp = keyOp(operation[*boardpb.Append]{role: writers, surface: kvSurface, flags: says, apply: Append, usesLevel2: (*boardpb.Append).GetKeep,
 		keys: func(o *boardpb.Append) []string { return refKeys(o.Key, o.Fence, o.ForClaim) },
 		check: func(o *boardpb.Append) *boardpb.Result {
 			return checkSet(&boardpb.Set{Key: o.Key, Value: o.Value, Source: o.Source, Summary: o.Summary, ForClaim: o.ForClaim, Fence: o.Fence, Cites: o.Cites})
@@ -68,13 +69,13 @@ func checkSet(o *boardpb.Set) *boardpb.Result {
 // Set stores one value at a version the caller knows (SPEC KV-3). Under a leased
 // namespace the first version posts the item (LS-13), every later one is fenced (LS-6).
 func Set(x *state.Txn, o *boardpb.Set) *boardpb.Result {
-	return put(x, write{key: o.Key, value: o.Value, ifVersion: o.IfVersion, overwrite: o.Overwrite,
+	return put(x, write{key: o.Key, value: o.Value, ifVersion: o.IfVersion, overwrite: o.Overwrite, keep: o.Keep,
 		generation: o.Generation, source: o.Source, forClaim: o.ForClaim, fence: o.Fence, cites: o.Cites, summary: o.Summary})
 }
 
 // Append adds one item to a key. It never conflicts (SPEC KV-6).
 func Append(x *state.Txn, o *boardpb.Append) *boardpb.Result {
-	return put(x, write{key: o.Key, value: o.Value, append: true, unique: o.Unique,
+	return put(x, write{key: o.Key, value: o.Value, append: true, unique: o.Unique, keep: o.Keep,
 		generation: o.Generation, source: o.Source, forClaim: o.ForClaim, fence: o.Fence, cites: o.Cites, summary: o.Summary})
 }
 
@@ -228,7 +229,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 		}
 	}
 	cur := x.Entry(w.key)
-	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Cites: cites}
+	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Keep: w.keep, Cites: cites}
 	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2) && !planted.Bug("M41")
 	need := state.EntryBytes(e) + uint64(len(state.Principal(x.Command().Actor)))
 	if space.Mode == boardpb.Mode_MODE_LEASED && x.Lease(w.key) == nil {

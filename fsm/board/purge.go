@@ -146,11 +146,11 @@ func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
 	for _, p := range l.Previous {
 		refs = append(refs, p.PartialRefs...)
 	}
-	forAnother := func(e *boardpb.Entry) bool { return e.ForClaim.GetKey() != l.Key }
+	stays := func(e *boardpb.Entry) bool { return e.Keep || e.ForClaim.GetKey() != l.Key }
 	for _, ref := range refs {
 		key, _, _ := strings.Cut(ref, "@")
 		if key != l.Key && live(x.Entry(key)) && isOwned(x.Space(key)) && !slices.Contains(keys, key) &&
-			!slices.ContainsFunc(x.Key(key).SinceDelete(), forAnother) {
+			!slices.ContainsFunc(x.Key(key).SinceDelete(), stays) {
 			keys = append(keys, key)
 		}
 	}

@@ -4149,6 +4149,7 @@ type Set struct {
 	Fence         *LeaseRef              `protobuf:"bytes,8,opt,name=fence,proto3" json:"fence,omitempty"`                           // conditional on this live lease of the caller
 	Cites         []string               `protobuf:"bytes,9,rep,name=cites,proto3" json:"cites,omitempty"`                           // what it rests on: refs, at most 64; one without a version is the current one
 	Summary       string                 `protobuf:"bytes,10,opt,name=summary,proto3" json:"summary,omitempty"`                      // what it says, on one line of at most 200 characters
+	Keep          bool                   `protobuf:"varint,11,opt,name=keep,proto3" json:"keep,omitempty"`                           // removing the item of for_claim leaves this key (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4253,6 +4254,13 @@ func (x *Set) GetSummary() string {
 	return ""
 }
 
+func (x *Set) GetKeep() bool {
+	if x != nil {
+		return x.Keep
+	}
+	return false
+}
+
 type Append struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -4264,6 +4272,7 @@ type Append struct {
 	Cites         []string               `protobuf:"bytes,7,rep,name=cites,proto3" json:"cites,omitempty"`
 	Summary       string                 `protobuf:"bytes,8,opt,name=summary,proto3" json:"summary,omitempty"`
 	Unique        bool                   `protobuf:"varint,9,opt,name=unique,proto3" json:"unique,omitempty"` // in a unique namespace an item that is there already is not added again
+	Keep          bool                   `protobuf:"varint,10,opt,name=keep,proto3" json:"keep,omitempty"`    // removing the item of for_claim leaves this key (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4357,6 +4366,13 @@ func (x *Append) GetSummary() string {
 func (x *Append) GetUnique() bool {
 	if x != nil {
 		return x.Unique
+	}
+	return false
+}
+
+func (x *Append) GetKeep() bool {
+	if x != nil {
+		return x.Keep
 	}
 	return false
 }
@@ -7756,6 +7772,7 @@ type Entry struct {
 	Late          bool `protobuf:"varint,13,opt,name=late,proto3" json:"late,omitempty"`         // partial work that arrived after its lease ended
 	First         bool `protobuf:"varint,18,opt,name=first,proto3" json:"first,omitempty"`       // the key had no record before: nothing older was ever given up
 	Appended      bool `protobuf:"varint,19,opt,name=appended,proto3" json:"appended,omitempty"` // an item appended to an owned or leased key (feature level 2)
+	Keep          bool `protobuf:"varint,20,opt,name=keep,proto3" json:"keep,omitempty"`         // removing the item of for_claim leaves this key (feature level 2)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7919,6 +7936,13 @@ func (x *Entry) GetFirst() bool {
 func (x *Entry) GetAppended() bool {
 	if x != nil {
 		return x.Appended
+	}
+	return false
+}
+
+func (x *Entry) GetKeep() bool {
+	if x != nil {
+		return x.Keep
 	}
 	return false
 }
@@ -12874,7 +12898,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vacknowledge\x18\x03 \x01(\bR\vacknowledge\"=\n" +
 	"\tLoopClose\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x1c\n" +
-	"\tabandoned\x18\x02 \x01(\bR\tabandoned\"\xc1\x02\n" +
+	"\tabandoned\x18\x02 \x01(\bR\tabandoned\"\xd5\x02\n" +
 	"\x03Set\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1d\n" +
@@ -12889,7 +12913,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05fence\x18\b \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12\x14\n" +
 	"\x05cites\x18\t \x03(\tR\x05cites\x12\x18\n" +
 	"\asummary\x18\n" +
-	" \x01(\tR\asummary\"\x9f\x02\n" +
+	" \x01(\tR\asummary\x12\x12\n" +
+	"\x04keep\x18\v \x01(\bR\x04keep\"\xb3\x02\n" +
 	"\x06Append\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1e\n" +
@@ -12901,7 +12926,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05fence\x18\x06 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12\x14\n" +
 	"\x05cites\x18\a \x03(\tR\x05cites\x12\x18\n" +
 	"\asummary\x18\b \x01(\tR\asummary\x12\x16\n" +
-	"\x06unique\x18\t \x01(\bR\x06unique\"Y\n" +
+	"\x06unique\x18\t \x01(\bR\x06unique\x12\x12\n" +
+	"\x04keep\x18\n" +
+	" \x01(\bR\x04keep\"Y\n" +
 	"\x06Delete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -13231,7 +13258,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x01(\rR\rconflictNames\x12!\n" +
 	"\flease_states\x18\v \x01(\rR\vleaseStates\x126\n" +
 	"\x05files\x18\x14 \x01(\v2 .raftboard.board.v1.FileSettingsR\x05files\x125\n" +
-	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\xf3\x03\n" +
+	"\awithout\x18\x15 \x03(\x0e2\x1b.raftboard.board.v1.SurfaceR\awithout\"\x87\x04\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -13255,7 +13282,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\adeleted\x18\x04 \x01(\bR\adeleted\x12\x12\n" +
 	"\x04late\x18\r \x01(\bR\x04late\x12\x14\n" +
 	"\x05first\x18\x12 \x01(\bR\x05first\x12\x1a\n" +
-	"\bappended\x18\x13 \x01(\bR\bappended\"\xdf\x01\n" +
+	"\bappended\x18\x13 \x01(\bR\bappended\x12\x12\n" +
+	"\x04keep\x18\x14 \x01(\bR\x04keep\"\xdf\x01\n" +
 	"\fInvalidation\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x16\n" +

@@ -70,6 +70,7 @@ func (e *encoder) set(o *boardpb.Set) {
 	e.refField(8, o.Fence)
 	e.textsField(9, o.Cites)
 	e.textField(10, o.Summary)
+	e.flagField(11, o.Keep)
 }
 
 func (e *encoder) append(o *boardpb.Append) {
@@ -83,6 +84,7 @@ func (e *encoder) append(o *boardpb.Append) {
 	e.textsField(7, o.Cites)
 	e.textField(8, o.Summary)
 	e.flagField(9, o.Unique)
+	e.flagField(10, o.Keep)
 }
 
 func (e *encoder) claim(o *boardpb.Claim) {

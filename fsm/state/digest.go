@@ -106,6 +106,9 @@ func (e *encoder) entry(board string, v *boardpb.Entry) Sum {
 	if v.Appended {
 		e.added(19, 1)
 	}
+	if v.Keep {
+		e.added(20, 1)
+	}
 	return e.sum()
 }
 

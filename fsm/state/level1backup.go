@@ -117,9 +117,13 @@ func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	case *boardpb.SnapshotRecord_Job, *boardpb.SnapshotRecord_ForkSource:
 		return nil
 	case *boardpb.SnapshotRecord_Entry:
-		if v.Entry.Appended {
+		if v.Entry.Appended || v.Entry.Keep {
 			r = proto.CloneOf(r)
-			r.GetEntry().Appended = false
+			e := r.GetEntry()
+			if e.Keep { // without the mark, a later purge would take the key with its item
+				e.ForClaim = nil
+			}
+			e.Appended, e.Keep = false, false
 		}
 	case *boardpb.SnapshotRecord_Lease:
 		return &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_Lease{Lease: level1Lease(v.Lease)}}

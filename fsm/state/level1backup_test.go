@@ -13,6 +13,7 @@ import (
 func TestFieldsOfLevel2AreStrippedFromACopyOrRefused(t *testing.T) {
 	for text, refusal := range map[string]string{
 		`entry {appended: true}`: "",
+		`entry {keep: true}`:     "",
 		`lease {posted_version: 1 posted_pos: 1 priority: 5 dependents: 1 expected_dependents: 1}`: "",
 		`lease {delay_ms: 1 partial_omitted: 1 previous {partial_omitted: 1}}`:                     "",
 		`loop {untold {told_key: "k"}}`:                    "",

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -60,26 +62,33 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 	}
 	if claim := forClaimOf(cmd); claim != nil {
 		fill(claim.Key, &claim.Generation, endedToo)
-	} else if claim := unsetForClaim(cmd, Getenv("RAFTBOARD_KEY")); claim != nil {
+	} else if key := Getenv("RAFTBOARD_KEY"); key != "" && cmp.Or(cmd.GetSet().GetKey(), cmd.GetAppend().GetKey(), key) != key {
 		// A child of run or work writes for its item, unless it has turned to another board or loop.
-		item := &boardpb.LeaseRef{Key: Getenv("RAFTBOARD_KEY")}
-		if fill(item.Key, &item.Generation, heldOnly); item.Generation != 0 {
-			*claim = item
+		item := &boardpb.LeaseRef{Key: key}
+		if fill(key, &item.Generation, heldOnly); item.Generation != 0 {
+			attach(cmd, item)
 		}
 	}
 	return err
 }
 
-// unsetForClaim is the field that would make a write partial work on an item, or nil if it cannot be that.
-func unsetForClaim(cmd *boardpb.Command, item string) **boardpb.LeaseRef {
-	switch set, add := cmd.GetSet(), cmd.GetAppend(); {
-	case item == "":
-	case set != nil && set.Key != item:
-		return &set.ForClaim
-	case add != nil && add.Key != item:
-		return &add.ForClaim
+// attach makes a set or an append partial work on an item. The writer did not ask for that, so the key outlives the item.
+func attach(cmd *boardpb.Command, item *boardpb.LeaseRef) {
+	if set := cmd.GetSet(); set != nil {
+		set.ForClaim, set.Keep = item, item != nil
+	} else {
+		cmd.GetAppend().ForClaim, cmd.GetAppend().Keep = item, item != nil
 	}
-	return nil
+}
+
+// Detach undoes attach if the cluster's feature level refused it, and reports whether to send the write again.
+func Detach(cmd *boardpb.Command, err error) bool {
+	refused, is := errors.AsType[*exitcode.Refused](err)
+	if !is || refused.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE || !cmd.GetSet().GetKeep() && !cmd.GetAppend().GetKeep() {
+		return false
+	}
+	attach(cmd, nil)
+	return true
 }
 
 // forClaimOf is the claim that a write is partial work on, or nil.

@@ -135,6 +135,9 @@ func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command) error
 		send = a.remote.ApplyInLoop
 	}
 	r, err := send(ctx, cmd)
+	if cli.Detach(cmd, err) {
+		r, err = send(ctx, cmd)
+	}
 	if err != nil {
 		return err
 	}
