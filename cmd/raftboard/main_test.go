@@ -175,16 +175,12 @@ func cmdBusy(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Setenv(args[0], l.Addr().String())
 }
 
-// cmdCompletes asks for completions until a word is among them: completes WORD ARGS…. A look at the board has
-// 300 ms, which a busy machine may miss.
+// cmdCompletes wants a word among the completions: completes WORD ARGS…. A busy machine may miss the default of 300 ms.
 func cmdCompletes(ts *testscript.TestScript, _ bool, args []string) {
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		ts.Check(ts.Exec("raftboard", append([]string{"__complete"}, args[1:]...)...))
-		if slices.Contains(strings.Split(ts.ReadFile("stdout"), "\n"), args[0]) {
-			return
-		}
+	ts.Check(ts.Exec("raftboard", append([]string{"__complete", "--timeout=1m"}, args[1:]...)...))
+	if !slices.Contains(strings.Split(ts.ReadFile("stdout"), "\n"), args[0]) {
+		ts.Fatalf("%s is not offered", args[0])
 	}
-	ts.Fatalf("%s is not offered", args[0])
 }
 
 // cmdUntil runs a command until its output matches: until REGEXP COMMAND…. Receipts come a second late.

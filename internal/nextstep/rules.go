@@ -105,6 +105,8 @@ var rules = []rule{
 		tool:  "Stop this work. To keep what you found, call bb_append on a key of your own with for_claim {key} and generation {generation}"},
 	{after: "limit_leases", step: "make_room", tool: "Finish or release an item first: call bb_finish"},
 	{after: anyLease, step: "other_work", tool: "To take other work, call bb_claim with next"},
+	{after: "escalated", when: fieldPrefix("c-"), step: "other_work",
+		shell: "work on the other keys; the phase can be completed once a supervisor decides: raftboard phase settle {field} DATA"},
 	{after: "escalated", step: "other_work", tool: "A supervisor decides. To find other work, " + look},
 
 	// Waits.

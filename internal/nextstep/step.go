@@ -98,6 +98,8 @@ func (r refusal) argument(name string) string {
 		return strings.Split(r.Key, "/")[0] + "/**"
 	case "{missing}":
 		return r.Missing[0]
+	case "{field}":
+		return r.Field
 	case "{holder}":
 		return r.Holder
 	case "{holder_loop}":

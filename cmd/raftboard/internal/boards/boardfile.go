@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -76,8 +77,14 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 			return err
 		}
 	}
-	_, err := cli.Settled(c.CloseBoard(ctx, name))
+	r, sent := c.CloseBoard(ctx, name)
+	_, err := cli.Settled(r, sent)
 	switch {
+	case errors.Is(sent, client.ErrForbidden), errors.Is(sent, client.ErrNotDone):
+		if toFile { // the board is still open, and the copy would block the next try
+			_ = os.Remove(path)
+		}
+		return err
 	case err != nil:
 	case toFile:
 		err = userfile.Replace(path, export)
@@ -181,7 +188,7 @@ func (a *app) boardReplayCommand() *cobra.Command {
 // replayed is the board that an export holds. The digest of what it comes to is the one its
 // first line names, or it is refused.
 func (a *app) replayed(path string) (*state.Board, client.Exported, error) {
-	f, err := a.console.In.Open(path)
+	f, err := a.console.In.OpenBackup(path)
 	if err != nil {
 		return nil, client.Exported{}, err
 	}

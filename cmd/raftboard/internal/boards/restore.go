@@ -97,7 +97,7 @@ func (a *app) boardImportCommand() *cobra.Command {
 
 // loadSnapshot reads a snapshot and proves it.
 func (a *app) loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, error) {
-	f, err := a.console.In.Open(path)
+	f, err := a.console.In.OpenBackup(path)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -97,7 +97,7 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 		Examples: [2]string{`raftboard snapshot inspect board.snap`, `raftboard snapshot inspect board.snap -o json`},
 		Args:     cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
-			f, err := a.console.In.Open(args[0])
+			f, err := a.console.In.OpenBackup(args[0])
 			if err != nil {
 				return err
 			}

@@ -25,11 +25,15 @@ type Completer struct{ Remote *Remote }
 // complete asks the board for candidates. It gives none rather than an error or a pause.
 func (comp Completer) complete(cmd *cobra.Command, ask func(context.Context) ([]string, error)) ([]string,
 	cobra.ShellCompDirective) {
+	limit := completionTime
+	if cmd.Flags().Changed("timeout") { // not RAFTBOARD_TIMEOUT, which would let every Tab hang that long
+		limit = comp.Remote.g.Timeout
+	}
 	if err := readCommandEnv(cmd); err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	comp.Remote.g.Quiet, comp.Remote.g.Timeout = true, completionTime
-	ctx, cancel := context.WithTimeout(context.Background(), completionTime)
+	comp.Remote.g.Quiet, comp.Remote.g.Timeout = true, limit
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	out, err := ask(ctx)
 	if err != nil {

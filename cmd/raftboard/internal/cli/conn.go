@@ -67,6 +67,11 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	cfg.Endpoints, cfg.As, cfg.User, cfg.Timeout = rem.g.Endpoints, rem.g.As, name, rem.g.Timeout
 	cfg.Token, cfg.TokenFile = rem.g.Token, rem.g.TokenFile
 	cfg.NoLeader = min(noLeader, cfg.Timeout)
+	if wait := rem.g.leaderWait; wait < 0 {
+		return client.Config{}, exitcode.Usagef("--leader-wait 1m", "--leader-wait %v is negative", wait)
+	} else if wait > 0 {
+		cfg.NoLeader, cfg.Timeout = wait, max(cfg.Timeout, wait)
+	}
 	if cfg.TLS, err = rem.g.Secure(); err != nil {
 		return client.Config{}, err
 	}

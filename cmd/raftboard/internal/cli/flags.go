@@ -30,6 +30,7 @@ type Globals struct {
 	Quiet       bool
 	Verbose     bool
 	Timeout     time.Duration
+	leaderWait  time.Duration
 	color       string
 	consistency string
 	atLeast     uint64
@@ -100,7 +101,9 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&g.noHeaders, "no-headers", false, "no line of column names")
 	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "no hints, warnings and progress on stderr")
 	fs.BoolVarP(&g.Verbose, "verbose", "v", false, "say on stderr which node is used")
-	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "longest time for one call")
+	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "longest time for one call; without a leader, --leader-wait")
+	fs.DurationVar(&g.leaderWait, "leader-wait", 0, "how long a read or write waits while no node leads; 0 means 4s")
+	Fold(fs, "leader-wait")
 	fs.StringVar(&g.color, "color", "auto", "auto, always, never")
 	fs.StringVar(&g.consistency, "consistency", "linearizable", "of reads: linearizable, at-least (a rev: --at-least), stale")
 	fs.Uint64Var(&g.atLeast, "at-least", 0, "read any node that has reached this rev")
@@ -111,7 +114,7 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.StringVar(&g.serverName, "server-name", "", "the name in the nodes' certificates, where it is not the one in --endpoints")
 	fs.StringVar(&g.Token, "token", "", "your token, over TLS: better RAFTBOARD_TOKEN, or a file that is read again: --token-file")
 	fs.StringVar(&g.TokenFile, "token-file", "", "a file with your token, which may be replaced while a command runs")
-	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "incarnation", "cacert", "cert", "server-name")
+	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "leader-wait", "incarnation", "cacert", "cert", "server-name")
 	setBy(fs, "key", "RAFTBOARD_KEY_FILE") // RAFTBOARD_KEY is the key of an item
 	Fold(fs, "token-file", "cert", "key", "server-name", "at-least")
 }
@@ -164,7 +167,7 @@ func (g *Globals) AsName() string {
 // WhoAmI is --as, or the system's user folded to the grammar of names.
 func (g *Globals) WhoAmI() (string, error) {
 	if g.As != "" {
-		if state.CheckName(g.AsName()) != "" {
+		if state.CheckName(g.AsName()) != "" || strings.HasPrefix(g.As, "role:") { // role:NAME is how schemas name a role
 			return "", exitcode.Usagef("--as worker-1",
 				"--as %q is no name: a letter a-z, then a-z 0-9 _ -, at most 48; all, swarm, system, anonymous and operator are reserved", g.As)
 		}

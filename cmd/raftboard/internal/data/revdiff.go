@@ -21,7 +21,7 @@ func (a *app) diffCommand() *cobra.Command {
 		Examples: [2]string{`raftboard diff --from-rev 40`, `raftboard diff 'results/**' --from-rev 40 --to-rev 90 -o json`},
 		Args:     cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
-			q.Pattern = cli.First(args)
+			q.Pattern = cli.AsPattern(cli.First(args))
 			if q.Limit == 0 {
 				return exitcode.Usagef("--limit 200", "--limit must be above zero")
 			}

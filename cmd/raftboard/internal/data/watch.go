@@ -43,7 +43,7 @@ func (a *app) watchCommand() *cobra.Command {
 			`raftboard watch --kinds complete,fail --exec 'jq -r .key'`},
 		Args: cobra.ArbitraryArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
-			patterns := args
+			patterns := cli.AsPatterns(args)
 			if len(args) == 0 {
 				patterns = []string{"**"}
 			}

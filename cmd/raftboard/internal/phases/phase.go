@@ -3,6 +3,7 @@ package phases
 import (
 	"context"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -57,6 +58,9 @@ func (a *app) phaseDefineCommand() *cobra.Command {
 					return exitcode.Usagef("put them into the document", "--name, --needs, --expect and --strict do not apply to @FILE")
 				}
 				return a.definePhases(ctx, file)
+			}
+			if info, err := os.Stat(args[0]); args[0] == "-" || err == nil && !info.IsDir() {
+				a.console.Warn("warning: %s is taken as the name of a phase; to read it as a document, write @%[1]s", args[0])
 			}
 			p := &boardpb.PhaseSpec{Id: args[0], Name: name, Dependencies: needs, Strict: strict}
 			for _, text := range expect {

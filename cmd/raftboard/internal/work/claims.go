@@ -46,7 +46,7 @@ func (a *app) claimsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			pattern := cli.First(args)
+			pattern := cli.AsPattern(cli.First(args))
 			for {
 				if err := a.claims(ctx, b, pattern, f); err != nil || !f.watch {
 					return a.remote.WithinKeys(ctx, "claims", args, err)
@@ -120,7 +120,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			return err
 		}
 	}
-	for _, q := range f.queries(cli.AsPattern(pattern), me) {
+	for _, q := range f.queries(pattern, me) {
 		for q.After = ""; !more || counting; {
 			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
 			if counting {

@@ -25,7 +25,7 @@ func (a *app) resultsCommand() *cobra.Command {
 }
 
 func (a *app) results(ctx context.Context, b *client.Board, args []string) error {
-	pattern := args[0]
+	pattern := cli.AsPattern(args[0])
 	// The counts come first. Otherwise an item that is completed behind the page being read would
 	// be neither printed nor counted.
 	queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())

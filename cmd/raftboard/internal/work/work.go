@@ -53,7 +53,7 @@ func (f *claimFlags) command(wait, confirm time.Duration, keys ...string) *board
 		duration = &ms
 	}
 	if f.next != "" {
-		return &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: f.next,
+		return &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: cli.AsPattern(f.next),
 			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}}}
 	}
 	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}
@@ -105,7 +105,7 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	case f.ttlSet:
 		c.ttl = cli.LoopTTL(f.ttl)
 	default:
-		c.ttl = cli.LoopTTL(a.defaultLease(ctx, cli.First(keys), f.next))
+		c.ttl = cli.LoopTTL(a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)))
 	}
 	r, err := c.take(ctx)
 	if err != nil {

@@ -57,7 +57,7 @@ func (a *app) workerCommand() *cobra.Command {
 			if err != nil {
 				return exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
 			}
-			opts.Pattern, runner.Argv = args[0], append([]string{path}, args[2:]...)
+			opts.Pattern, runner.Argv = cli.AsPattern(args[0]), append([]string{path}, args[2:]...)
 			b, err := a.remote.Board(ctx)
 			if err != nil {
 				return err

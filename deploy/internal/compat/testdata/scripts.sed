@@ -30,3 +30,6 @@ b
 i\
 port DEAD
 s/127\.0\.0\.1:1/$DEAD/
+
+# Completion looks at the board for 300 ms, which a busy machine misses.
+s/^completes [^ ]* /&--timeout=1m /
