@@ -122,10 +122,11 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 // readEnv gives flags that were not set the value of their variable: flag, then variable, then default.
 func readEnv(fs *pflag.FlagSet) error {
 	var err error
+	tokenGiven := fs.Changed("token") && fs.Lookup("token").Value.String() != "" // a token file would win over it
 	fs.VisitAll(func(f *pflag.Flag) {
 		variable := VariableOf(f)
 		value := Getenv(variable)
-		if err != nil || f.Changed || variable == "" || value == "" {
+		if err != nil || f.Changed || variable == "" || value == "" || tokenGiven && f.Name == "token-file" {
 			return
 		}
 		if e := fs.Set(f.Name, value); e != nil {
