@@ -44,8 +44,9 @@ type Cluster struct {
 	CACert string                      // with TLS: the file that clients need
 	TLS    func() (*tls.Config, error) // with TLS: what client.Config has it for
 
-	o    Options
-	down string // the node that was killed on purpose and is not back yet
+	o        Options
+	reserved reservation
+	down     string // the node that was killed on purpose and is not back yet
 }
 
 // Node is a node process with its addresses, which stay over restarts.
@@ -64,7 +65,8 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 		return c, err
 	}
 	var refused error
-	ports, err := FreePorts(4 * o.Nodes)
+	ports, reserved, err := reservePorts(4 * o.Nodes)
+	c.reserved = reserved
 	if err != nil {
 		return c, err
 	}
@@ -241,6 +243,7 @@ func (c *Cluster) AwaitBack(ctx context.Context, victim *Node) error {
 
 // Close ends the client and every node. It is safe at any stage.
 func (c *Cluster) Close() {
+	defer c.reserved.release()
 	if c.Client != nil {
 		c.Client.Close()
 	}

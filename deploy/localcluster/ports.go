@@ -17,22 +17,37 @@ const (
 
 // FreePorts finds n ports of 127.0.0.1 on which nobody listens.
 func FreePorts(n int) ([]int, error) {
-	var ports []int
-	taken := map[int]bool{}
+	ports, reserved, err := reservePorts(n)
+	reserved.release()
+	return ports, err
+}
+
+// reservation holds the UDP ports with the same numbers. That keeps other clusters on this machine
+// away from the TCP ports of a node that has not started yet, or is down.
+type reservation []net.PacketConn
+
+func (r reservation) release() {
+	for _, mark := range r {
+		_ = mark.Close()
+	}
+}
+
+func reservePorts(n int) (ports []int, reserved reservation, err error) {
 	for range portTries {
 		port := firstPort + rand.IntN(lastPort-firstPort)
-		if taken[port] {
-			continue
-		}
-		taken[port] = true
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		addr := fmt.Sprintf("127.0.0.1:%d", port)
+		mark, err := net.ListenPacket("udp", addr)
 		if err != nil {
 			continue
 		}
-		l.Close()
+		reserved = append(reserved, mark)
+		if l, err := net.Listen("tcp", addr); err != nil || l.Close() != nil {
+			continue
+		}
 		if ports = append(ports, port); len(ports) == n {
-			return ports, nil
+			return ports, reserved, nil
 		}
 	}
-	return nil, errors.New("no free ports on 127.0.0.1 between 20000 and 32000")
+	reserved.release()
+	return nil, nil, errors.New("no free ports on 127.0.0.1 between 20000 and 32000")
 }
