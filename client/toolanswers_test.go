@@ -98,8 +98,6 @@ func TestSharedMemoryRunsEveryFileTool(t *testing.T) {
 			{`{"command":"append","path":"f-1","text":"2"}`, `^f-1 version 4`},
 			{`{"command":"rename","old_path":"f-1","new_path":"/shared_memory/b"}`, `^f-1 version 5`},
 			{`{"command":"view","path":"/shared_memory/b"}`, `\t0\n.*\t<1>\n.*\t2\n`},
-			{`{"command":"wait","timeout":1}`, `^every member waits`},
-			{`{"command":"wait","timeout":1,"stay":true}`, `^timeout: .*call shared_memory again`},
 			{`{"command":"format"}`, `one of view, create.*call shared_memory again$`},
 			{`null`, `one of view, create`},
 			{"{\"command\":\"append\",\"path\":\"f-1\",\"text\":\"\xff\"}", `not UTF-8`},
@@ -107,6 +105,11 @@ func TestSharedMemoryRunsEveryFileTool(t *testing.T) {
 			ann.call("shared_memory", step[0], step[1])
 		}
 		bob.call("shared_memory", `{"command":"delete","path":"f-1"}`, `^not_seen: .*call shared_memory \(command view\) on f-1`)
+		if err := bob.loop.Close(t.Context()); err != nil { // with an open loop he counts as at work
+			t.Fatal(err)
+		}
+		ann.call("shared_memory", `{"command":"wait","timeout":1}`, `^every member waits`)
+		ann.call("shared_memory", `{"command":"wait","timeout":1,"stay":true}`, `^timeout: .*call shared_memory again`)
 		ann.call("shared_memory", `{"command":"delete","path":"f-1"}`, `^f-1 was deleted`)
 	})
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -34,7 +33,7 @@ func explainKey(q *request, in *struct {
 }) (jsonform.Object, error) {
 	got, read, err := q.board.Why(q.ctx, in.Key, q.readOptions(in.reading))
 	return jsonform.Why(read.Rev, in.Key, got, func(command string) string {
-		if command == "" || q.board.Name() == state.DefaultBoard {
+		if command == "" || q.board.Name() == "default" {
 			return command
 		}
 		return command + " -b " + q.board.Name()

@@ -65,7 +65,7 @@ func writes() []Mutant {
 			Note: "all nodes are killed, and the new leader applies its log again"},
 		{Name: "M5", What: "a repeated command is not recognised", Where: "fsm/board/kept.go",
 			Workloads: list("retry", "append"), Nemeses: list("one-way"), Fires: list("S1", "A2", "S3"), Driver: Sim},
-		{Name: "M6", What: "the dedupe window is in no snapshot, and so in no digest", Where: "fsm/state/load.go, commit.go",
+		{Name: "M6", What: "the dedupe window is in no snapshot, and so in no digest", Where: "fsm/state/commit.go, window.go",
 			Workloads: list("retry"), Nemeses: list("compaction"), Fires: list("S1", "S2", "G1"), Driver: Sim,
 			Note: "a command applied before the snapshot is repeated after it was installed"},
 		{Name: "M7", What: "a repeated command is answered ok, and not what it was answered first", Where: "fsm/board/kept.go",

@@ -19,9 +19,6 @@ exec raftboard release claims/b --force\
 exec raftboard claim claims/b\
 exec raftboard release claims/b --force
 
-# An empty view says why, and a hint shows that its command takes a file.
-s/\(what you wrote is left out\)\$/\1, and others wrote nothing/
-/is for raftboard [a-z ]*\$/s/\$/ FILE$/
 # A dead endpoint is a port that the script has found free, not a fixed one.
 /127\.0\.0\.1:1$/b dead
 /127\.0\.0\.1:1 /b dead
@@ -30,6 +27,3 @@ b
 i\
 port DEAD
 s/127\.0\.0\.1:1/$DEAD/
-
-# Completion looks at the board for 300 ms, which a busy machine misses.
-s/^completes [^ ]* /&--timeout=1m /
