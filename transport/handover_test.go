@@ -113,6 +113,9 @@ func TestWithoutAMajorityAnOperatorIsAdvisedAtOnce(t *testing.T) {
 				if took := time.Since(began); took > 5*time.Second {
 					t.Errorf("three answers took %v", took)
 				}
+				if s, err := op.Status(t.Context(), false); err != nil || !strings.Contains(strings.Join(s.Warnings, "\n"), "`raftboard recover") {
+					t.Errorf("the status warns of %q (%v)", s.GetWarnings(), err)
+				}
 			})
 		})
 	}

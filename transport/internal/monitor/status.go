@@ -110,6 +110,10 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	}
 	if !local {
 		answer.CanLose = uint32(max(0, reachable-(voters/2+1)))
+		if voters > 0 && reachable <= voters/2 {
+			answer.Warnings = append(answer.Warnings,
+				"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
+		}
 	}
 	switch {
 	case answer.Leader == nil:

@@ -75,6 +75,7 @@ func (con *Console) globalFlagsFor(named *cobra.Command, given []string) (flags 
 		switch {
 		case !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))), slices.Contains(given, "--"+name), named.Flag(name) != f:
 		case verb == "token create" && strings.HasPrefix(name, "token"): // it takes an operator's, not the one that was refused
+		case verb == "phase settle" && named != con.Command && (name == "as" || strings.HasPrefix(name, "token")): // a supervisor types it
 		case name == "as" && impersonalVerbs.MatchString(verb):
 		case name == "loop" && (!loopVerbs.MatchString(verb) || slices.Contains(given, "--as")):
 		case name == "token":

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 // Help writes the manual of a command: under 40 lines, so that it fits a screen.
@@ -93,6 +94,10 @@ func wrap(words []string, width int, indent string) string {
 // UsageHint leads to the command that was meant, or shows how this one is called.
 func UsageHint(cmd *cobra.Command, args []string) string {
 	if !cmd.HasSubCommands() {
+		// bash turns KEY {"a":1,"b":2} into KEY a:1 b:2.
+		if given := cmd.Flags().Args(); len(given) > 2 && strings.Contains(given[1], ":") && strings.Contains(given[2], ":") {
+			return userfile.QuotesHint
+		}
 		return cmd.UseLine() + "   (--help says more)"
 	}
 	for distance := 1; distance <= 2; distance++ { // the nearest first

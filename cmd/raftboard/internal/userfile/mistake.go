@@ -68,7 +68,7 @@ func (v Value) Check(data []byte) error {
 	detail := fmt.Sprintf("%s at byte %d (line %d)", why, at, line)
 	switch {
 	case v.Argument && regexp.MustCompile(`^[\[\s]*\{\s*[\pL\d_$@][^"':]*:[^"]*$|^\[\pL[^"\s]*\]$`).MatchString(text) && what == "":
-		hint = `your shell removed the quotes: put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`
+		hint = QuotesHint
 	case strings.TrimSpace(text) == "":
 		detail, hint = "it is empty", "check the command, file or variable that it comes from"
 	case what != "":
@@ -84,3 +84,6 @@ func (v Value) Check(data []byte) error {
 	refused.Result.Field, refused.Result.Offset = v.Field, uint64(at)
 	return refused
 }
+
+// QuotesHint is for JSON that was typed into a shell without quotes around it.
+const QuotesHint = `your shell removed the quotes: put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`
