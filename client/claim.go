@@ -6,6 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 // ClaimOptions of Claim and ClaimNext.
@@ -206,10 +207,8 @@ func (l *Loop) disown(cmd *boardpb.Command) {
 			l.unlockUnawaited(cmd.GetPhaseLock(), ans.result)
 			return
 		}
-		select {
-		case <-l.ended:
+		if concurrent.Closed(l.ended) {
 			return
-		default:
 		}
 		if CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE || l.c.rest(l.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
 			return

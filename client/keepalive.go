@@ -9,6 +9,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 // keeper renews every loop that this client opened, and through them every lease. One
@@ -89,10 +90,7 @@ func (k *keeper) launch() time.Duration {
 }
 
 func (k *keeper) nudge() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(k.wake)
 }
 
 // add takes a loop into care; it was heard of at heard.

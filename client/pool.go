@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"raftboard/internal/concurrent"
 )
 
 // Pool is several loops of one board, for callers with more than 256 writes in flight.
@@ -87,10 +89,8 @@ func (p *Pool) best() *Loop {
 	var best *Loop
 	live := p.loops[:0]
 	for _, l := range p.loops {
-		select {
-		case <-l.ended:
+		if concurrent.Closed(l.ended) {
 			continue
-		default:
 		}
 		live = append(live, l)
 		if best == nil || l.win.inFlight() < best.win.inFlight() {

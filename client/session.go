@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -200,12 +201,7 @@ func (s *session) tryCancel(id uint64) {
 
 // over says whether the stream ended.
 func (s *session) over() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
+	return concurrent.Closed(s.done)
 }
 
 func (s *session) cause() error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 // WorkOptions of Board.Work. Work never runs two of the callbacks at the same time.
@@ -241,10 +242,7 @@ func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 		return lease, nil
 	}
 	if w.opts.UntilEmpty {
-		select {
-		case w.ranDry <- struct{}{}:
-		default:
-		}
+		concurrent.Notify(w.ranDry)
 	}
 	if err := w.waiting.take(w.claiming); err != nil {
 		return nil, err

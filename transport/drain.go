@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 )
@@ -70,7 +71,7 @@ func (s *Server) drain(ctx context.Context) {
 	close(s.member.Leaving)
 	n := s.member.Node.Load()
 	if s.cfg.DrainDelay > 0 {
-		limits.Pause(ctx, s.cfg.DrainDelay)
+		_ = concurrent.Sleep(ctx, s.cfg.DrainDelay)
 	}
 	if n != nil && n.IsLeader() && len(n.Status().Voters) > 1 && ctx.Err() == nil { // alone, there is nobody to take over
 		handOver, cancel := context.WithTimeout(ctx, handOverWait)

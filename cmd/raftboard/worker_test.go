@@ -24,6 +24,7 @@ import (
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 )
 
 var hashDir = flag.String("hash-dir", "", "the directory whose files the workers hash (default: 60 generated files)")
@@ -83,7 +84,7 @@ func (c commandLine) awaitLine(key string, n int) {
 	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
 	defer cancel()
 	for strings.Count(c.run("why", key), " in the line") != n {
-		c.check(cli.Pause(ctx, 250*time.Millisecond))
+		c.check(concurrent.Sleep(ctx, 250*time.Millisecond))
 	}
 }
 
@@ -136,7 +137,7 @@ func TestWorkLeavesNoProcessBehind(t *testing.T) {
 		c.signalGroup(worker, s)
 		if s != syscall.SIGKILL {
 			worker.says("draining")
-			c.check(cli.Pause(t.Context(), 2*cli.SameSignal)) // any sooner, it counts as the same signal
+			c.check(concurrent.Sleep(t.Context(), 2*cli.SameSignal)) // any sooner, it counts as the same signal
 			c.signalGroup(worker, s)
 			worker.says("given back claims/a")
 			c.endsWith(130, worker)
@@ -176,7 +177,7 @@ func TestHoweverRunOrWorkEndsTheChildStopsAndTheItemIsFree(t *testing.T) {
 			c.endsWith(130, process)
 		} else {
 			process.says("ignoring")
-			c.check(cli.Pause(t.Context(), 2*cli.SameSignal))
+			c.check(concurrent.Sleep(t.Context(), 2*cli.SameSignal))
 			c.signalGroup(process, ending.second)
 		}
 		c.check(alive.SetReadDeadline(time.Now().Add(time.Minute)))

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"raftboard/internal/concurrent"
 )
 
 // pipeBytes are in flight in one direction of a connection at most.
@@ -40,13 +42,6 @@ func newPipe(w *way) *pipe {
 	return &pipe{way: w, news: make(chan struct{}, 1), room: make(chan struct{}, 1)}
 }
 
-func poke(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func (p *pipe) end(err error, broken bool) {
 	p.mu.Lock()
 	if p.ended == nil {
@@ -54,8 +49,8 @@ func (p *pipe) end(err error, broken bool) {
 	}
 	p.broken = p.broken || broken
 	p.mu.Unlock()
-	poke(p.news)
-	poke(p.room)
+	concurrent.Notify(p.news)
+	concurrent.Notify(p.room)
 }
 
 func (p *pipe) write(b []byte, d *deadline) (int, error) {
@@ -94,7 +89,7 @@ func (p *pipe) put(b []byte) (taken bool, err error) {
 	p.newest = at
 	p.chunks = append(p.chunks, chunk{at, append([]byte(nil), b...), bitten, stopped})
 	p.bytes += len(b)
-	poke(p.news)
+	concurrent.Notify(p.news)
 	return true, nil
 }
 
@@ -148,7 +143,7 @@ func (p *pipe) take(b []byte, passes passage) (n int, wait time.Duration, err er
 		}
 	}
 	p.bytes -= n
-	poke(p.room)
+	concurrent.Notify(p.room)
 	return n, 0, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 )
 
 // Held is a crowd of workers who are busy: loops that hold leases, and send nothing but the
@@ -75,10 +76,8 @@ func (h *Held) Renew(ctx context.Context, _ int) error { return done(h.beat.Keep
 func (h *Held) Expired(ctx context.Context) (board, clients int64, err error) {
 	stats, _, err := h.b.clients[0].Board(h.b.name).Stats(ctx, client.ReadOptions{})
 	for _, l := range h.Leases {
-		select {
-		case <-l.Lost():
+		if concurrent.Closed(l.Lost()) {
 			clients++
-		default:
 		}
 	}
 	return int64(stats.GetCounters().GetExpiries()), clients, err

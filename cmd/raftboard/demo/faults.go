@@ -13,6 +13,7 @@ import (
 
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/platform"
 	"raftboard/transport"
 )
@@ -110,7 +111,7 @@ func (d *demo) awaitLine(ctx context.Context, w *workerProc, kind, key string) (
 
 // faults kills the leader and brings it back, kills a worker, and pauses another past its lease.
 func (d *demo) faults(ctx context.Context) error {
-	if err := rest(ctx, faultsBegin); err != nil {
+	if err := concurrent.Sleep(ctx, faultsBegin); err != nil {
 		return err
 	}
 	victim, err := d.cluster.KillLeader(ctx)
@@ -133,7 +134,7 @@ func (d *demo) faults(ctx context.Context) error {
 		return err
 	}
 	d.o.Say(paused.Name, fmt.Sprintf("paused while it held %s, generation %d", late.Key, late.Generation))
-	if err := rest(ctx, time.Until(back)); err != nil {
+	if err := concurrent.Sleep(ctx, time.Until(back)); err != nil {
 		return err
 	}
 	if err := d.cluster.Restart(victim); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/deploy/localcluster"
+	"raftboard/internal/concurrent"
 )
 
 // The tour is slow enough to follow in the dashboard.
@@ -50,7 +51,7 @@ func (d *demo) parkOne(ctx context.Context) error {
 }
 
 func (d *demo) postInBursts(ctx context.Context) error {
-	for rest(ctx, 5*pollEvery) == nil {
+	for concurrent.Sleep(ctx, 5*pollEvery) == nil {
 		done, err := d.countDone(ctx)
 		if err != nil || d.poster.posted()-done > 3*d.o.Workers {
 			continue // a node that was just killed gives no count
@@ -87,7 +88,7 @@ func (d *demo) breakAndMend(ctx context.Context) error {
 	for {
 		for _, step := range steps {
 			d.o.Say("next", fmt.Sprintf("in %v %s", tourPause, step.announcement))
-			if err := rest(ctx, tourPause); err != nil {
+			if err := concurrent.Sleep(ctx, tourPause); err != nil {
 				return err
 			}
 			if err := step.run(); err != nil {

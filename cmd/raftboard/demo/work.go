@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -67,7 +68,7 @@ func (d *demo) awaitDone(ctx context.Context, items int) error {
 		if time.Since(since) > stalledAfter {
 			return fmt.Errorf("%d of %d items are done, and none in the last %v", max(last, 0), items, stalledAfter)
 		}
-		if err := rest(ctx, 5*pollEvery); err != nil {
+		if err := concurrent.Sleep(ctx, 5*pollEvery); err != nil {
 			return err
 		}
 	}
@@ -105,7 +106,7 @@ func (d *demo) reopenOne(ctx context.Context) error {
 			d.o.Say("demo", "injected: "+key+" is reopened and will be completed twice")
 			return nil
 		}
-		if err := rest(ctx, pollEvery); err != nil {
+		if err := concurrent.Sleep(ctx, pollEvery); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 // The times of the demo's leases.
@@ -114,7 +115,7 @@ func (w *worker) open(ctx context.Context) error {
 			w.loop.Store(loop)
 			return nil
 		}
-		if !passing(err) || rest(ctx, idleTime) != nil {
+		if !passing(err) || concurrent.Sleep(ctx, idleTime) != nil {
 			return err
 		}
 	}
@@ -124,17 +125,6 @@ func (w *worker) open(ctx context.Context) error {
 func passing(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrLimitRequests) || errors.Is(err,
 		client.ErrReadTimeout)
-}
-
-func rest(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // hand works on one item after the other.
@@ -147,7 +137,7 @@ func (w *worker) hand(ctx context.Context) error {
 			err = w.one(lease)
 		case err == nil, passing(err), ctx.Err() != nil:
 			err = nil
-			_ = rest(ctx, idleTime)
+			_ = concurrent.Sleep(ctx, idleTime)
 		}
 		cancel()
 		if err != nil {
@@ -164,13 +154,13 @@ func (w *worker) one(lease *client.Lease) error {
 	if err := w.log.append(a); err != nil {
 		return err
 	}
-	_ = rest(w.life, w.o.Pace)
+	_ = concurrent.Sleep(w.life, w.o.Pace)
 	if w.hold.CompareAndSwap(true, false) {
 		a.Kind = Holding
 		if err := w.log.append(a); err != nil {
 			return err
 		}
-		_ = rest(w.life, holdTime)
+		_ = concurrent.Sleep(w.life, holdTime)
 	}
 	var it item
 	if err := json.Unmarshal(lease.Value(), &it); err != nil {

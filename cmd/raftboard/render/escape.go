@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -33,7 +34,7 @@ func appendSafe(dst, src []byte, keep []rune) []byte {
 		case r == utf8.RuneError && size <= 1:
 			dst = fmt.Appendf(dst, `\x%02x`, src[0])
 			size = 1
-		case kept(r, keep) || !risky(r):
+		case slices.Contains(keep, r) || !risky(r):
 			dst = append(dst, src[:size]...)
 		case r > 0xffff:
 			r -= 0x10000
@@ -44,15 +45,6 @@ func appendSafe(dst, src []byte, keep []rune) []byte {
 		src = src[size:]
 	}
 	return dst
-}
-
-func kept(r rune, keep []rune) bool {
-	for _, k := range keep {
-		if r == k {
-			return true
-		}
-	}
-	return false
 }
 
 // safeWriter escapes whole documents on their way to a terminal; line breaks and tabs stay.

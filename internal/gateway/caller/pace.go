@@ -5,6 +5,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -27,9 +28,7 @@ func (c *Caller) pace(ctx context.Context, call func() *boardpb.Result) *boardpb
 		if res.GetCode() != boardpb.Code_CODE_LIMIT_REQUESTS || wait > time.Until(giveUp) {
 			return res
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if concurrent.Sleep(ctx, wait) != nil {
 			return res
 		}
 	}

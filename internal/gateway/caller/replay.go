@@ -31,13 +31,13 @@ func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 // ForgetLane reports whether the board asked for the key's lane to be freed after use. It is false for nil.
 func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
 
-// ReportReplays returns a connection that keeps the Replay of each call's context up to date.
-// It also paces the calls of a request.
-func ReportReplays(conn inprocess.Conn) inprocess.Conn { return reportingConn{conn} }
+// PaceAndTrack returns a connection that paces the calls of a request, and keeps the Replay of each
+// call's context up to date.
+func PaceAndTrack(conn inprocess.Conn) inprocess.Conn { return requestConn{conn} }
 
-type reportingConn struct{ inprocess.Conn }
+type requestConn struct{ inprocess.Conn }
 
-func (c reportingConn) Read(ctx context.Context, request *wirepb.ReadRequest) (response *wirepb.ReadResponse) {
+func (c requestConn) Read(ctx context.Context, request *wirepb.ReadRequest) (response *wirepb.ReadResponse) {
 	who := From(ctx)
 	failure := who.pace(ctx, func() *boardpb.Result {
 		response = c.Conn.Read(ctx, request)
@@ -49,7 +49,7 @@ func (c reportingConn) Read(ctx context.Context, request *wirepb.ReadRequest) (r
 	return response
 }
 
-func (c reportingConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) (response *wirepb.ApplyResponse) {
+func (c requestConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) (response *wirepb.ApplyResponse) {
 	From(ctx).pace(ctx, func() *boardpb.Result {
 		response = c.Conn.Apply(ctx, request)
 		return response.Result

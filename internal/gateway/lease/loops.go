@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 const (
@@ -87,12 +88,8 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 	ls.cache[key] = entry
 }
 
-// AgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
+// openAgentLoop returns the attached loop of an agent's name, and opens it if none lives. It costs a
 // commit, which Loops.With saves.
-func AgentLoop(ctx context.Context, b *client.Board, name string) (*client.Loop, error) {
-	return openAgentLoop(ctx, b, name, 0)
-}
-
 func openAgentLoop(ctx context.Context, b *client.Board, name string, ttl time.Duration) (*client.Loop, error) {
 	if name == "" {
 		return nil, badRequest("loop", "this call needs to know which agent makes it", "send the header Raftboard-Agent with a name that only this agent uses")
@@ -193,12 +190,7 @@ func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop stri
 }
 
 func hasEnded(loop *client.Loop) bool {
-	select {
-	case <-loop.Ended():
-		return true
-	default:
-		return false
-	}
+	return concurrent.Closed(loop.Ended())
 }
 
 // loopGone reports that a command was refused because its loop has ended or is forgotten.

@@ -14,6 +14,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
 )
@@ -119,10 +120,7 @@ func (k *keeper) stillHeld(ctx context.Context) string {
 func (k *keeper) renewWithin(d time.Duration) {
 	if due := time.Now().Add(max(d, shortestPause)); due.Before(k.due) {
 		k.due = due
-		select {
-		case k.wake <- struct{}{}:
-		default:
-		}
+		concurrent.Notify(k.wake)
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"raftboard/internal/concurrent"
 )
 
 // maxLine holds the largest value, even if every byte of it is escaped.
@@ -146,10 +148,7 @@ func (s *stdio) Write(_ context.Context, message jsonrpc.Message) error {
 		if _, awaited := s.pending.LoadAndDelete(response.ID); !awaited {
 			return nil // a cancelled call gets no answer
 		}
-		select {
-		case s.answered <- struct{}{}:
-		default:
-		}
+		concurrent.Notify(s.answered)
 	}
 	line, err := jsonrpc.EncodeMessage(message)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/peer"
 	wirepb "raftboard/transport/pb"
@@ -85,10 +86,7 @@ func (as *asks) show(all []*ask, answer func(*ask) *wirepb.ReadResponse) {
 }
 
 func (as *asks) ring() {
-	select {
-	case as.wake <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(as.wake)
 }
 
 // begin enqueues a command; n.Kick must follow. Its answer comes with taken, also a refusal.

@@ -18,9 +18,9 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
-	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/peer"
 	"raftboard/transport/internal/refusal"
@@ -98,7 +98,7 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace,
 			return err
 		}
 		// Only the node that was asked first can follow the leadership, so it does the retrying.
-		if auth.PassedOn(ctx) || !limits.Pause(ctx, service.WaitForLeader) {
+		if auth.PassedOn(ctx) || concurrent.Sleep(ctx, service.WaitForLeader) != nil {
 			return err
 		}
 	}

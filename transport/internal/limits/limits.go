@@ -1,7 +1,6 @@
 package limits
 
 import (
-	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -72,15 +71,3 @@ func (g *Gate) Enter() *boardpb.Result {
 }
 
 func (g *Gate) Leave() { g.Inside.Add(-1) }
-
-// Pause waits, and says whether there is still time.
-func Pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -109,19 +110,15 @@ func (m *Local) Ready() error {
 }
 
 func (m *Local) NotLeaving() error {
-	select {
-	case <-m.Leaving:
+	if concurrent.Closed(m.Leaving) {
 		return errors.New("this node is stopping")
-	default:
-		return nil
 	}
+	return nil
 }
 
 func (m *Local) NotDraining() *boardpb.Result {
-	select {
-	case <-m.Draining:
+	if concurrent.Closed(m.Draining) {
 		return refusal.NotDone("this node is stopping", "repeat it at another node")
-	default:
-		return nil
 	}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
@@ -361,12 +362,7 @@ func (s *forwardStream) end(why error) {
 }
 
 func (s *forwardStream) alive() bool {
-	select {
-	case <-s.ended:
-		return false
-	default:
-		return true
-	}
+	return !concurrent.Closed(s.ended)
 }
 
 // register makes a place for an answer; nil if the stream has ended.

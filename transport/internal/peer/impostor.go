@@ -8,8 +8,8 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
-	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
 )
@@ -132,7 +132,7 @@ func (e *Enlistment) KeepAnnounced(ctx context.Context, n *node.Node) error {
 			return err
 		}
 		for e.recorded(n) {
-			if !limits.Pause(ctx, renewEvery) {
+			if concurrent.Sleep(ctx, renewEvery) != nil {
 				return nil
 			}
 			e.renew(ctx, n)

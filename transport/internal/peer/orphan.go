@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"raftboard/internal/concurrent"
 	"raftboard/node"
-	"raftboard/transport/internal/limits"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -42,7 +42,7 @@ func (l *streamLayer) gone(ctx context.Context, id string) (bool, error) {
 				return true, nil
 			}
 		}
-		if !limits.Pause(ctx, pause) {
+		if concurrent.Sleep(ctx, pause) != nil {
 			return false, ctx.Err()
 		}
 	}

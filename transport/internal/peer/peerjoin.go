@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/limits"
@@ -267,7 +268,7 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 			}
 			e.logger.Debug("the record of this node is not updated yet", "via", a.addr, "error", err)
 		}
-		if !limits.Pause(ctx, discoverEvery*3) {
+		if concurrent.Sleep(ctx, discoverEvery*3) != nil {
 			return nil
 		}
 	}

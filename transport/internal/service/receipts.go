@@ -11,8 +11,8 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 	"raftboard/node"
-	"raftboard/transport/internal/limits"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -91,10 +91,7 @@ func (r *receipts) of(on boardID) *reads {
 }
 
 func (r *receipts) ring() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(r.wake)
 }
 
 // RunReceipts proposes what was gathered until ctx ends, at most once a second.
@@ -105,7 +102,7 @@ func (s *Service) RunReceipts(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if !limits.Pause(ctx, receiptsEvery) {
+		if concurrent.Sleep(ctx, receiptsEvery) != nil {
 			return
 		}
 		s.FlushReceipts(ctx)

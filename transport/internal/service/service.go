@@ -14,6 +14,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/internal/auth"
@@ -205,7 +206,7 @@ func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *board
 	for refusal.WasNotDone(r) {
 		// A try that the end of the call cuts short would turn this definite answer into "unknown".
 		rest := pauseAfter(r)
-		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || !limits.Pause(ctx, rest) {
+		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || concurrent.Sleep(ctx, rest) != nil {
 			break
 		}
 		r, leader = s.proposeOnce(ctx, c)

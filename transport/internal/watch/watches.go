@@ -13,6 +13,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -125,10 +126,7 @@ func (a *watches) take(ctx context.Context, request *wirepb.WatchesRequest) *boa
 		go a.serve(ctx, c)
 	}
 	a.of[request.Id], c.coming = c, append(c.coming, request)
-	select {
-	case c.come <- struct{}{}:
-	default:
-	}
+	concurrent.Notify(c.come)
 	return nil
 }
 

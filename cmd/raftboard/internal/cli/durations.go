@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"strconv"
 	"strings"
@@ -36,18 +35,6 @@ func GivenMs(flags *pflag.FlagSet, name string) *int64 {
 // SameSignal is how long a signal that comes again is the same one: timeout sends it to the process and
 // to its group.
 const SameSignal = 200 * time.Millisecond
-
-// Pause waits, unless ctx ends first.
-func Pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 const Day = 24 * time.Hour
 

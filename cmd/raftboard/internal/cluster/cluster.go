@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -44,7 +45,7 @@ func (a *app) statusCommand() *cobra.Command {
 				if err != nil || !f.watch {
 					return err
 				}
-				if err := cli.Pause(ctx, time.Second); err != nil {
+				if err := concurrent.Sleep(ctx, time.Second); err != nil {
 					return err
 				}
 			}

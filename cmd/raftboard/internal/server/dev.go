@@ -12,6 +12,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/concurrent"
 	"raftboard/transport"
 )
 
@@ -120,7 +121,7 @@ func AwaitReady(ctx context.Context, s *transport.Server) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("the node did not become ready: %w", err)
 		}
-		if err := cli.Pause(ctx, 10*time.Millisecond); err != nil {
+		if err := concurrent.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return err
 		}
 	}

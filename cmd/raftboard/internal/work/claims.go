@@ -18,6 +18,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -51,7 +52,7 @@ func (a *app) claimsCommand() *cobra.Command {
 				if err := a.claims(ctx, b, pattern, f); err != nil || !f.watch {
 					return a.remote.WithinKeys(ctx, "claims", args, err)
 				}
-				if err := cli.Pause(ctx, time.Second); err != nil {
+				if err := concurrent.Sleep(ctx, time.Second); err != nil {
 					return err
 				}
 			}

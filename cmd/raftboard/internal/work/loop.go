@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
 )
 
@@ -92,7 +93,7 @@ func (a *app) loopKeepaliveCommand() *cobra.Command {
 				if err := a.loopAlive(r, id); err != nil || every <= 0 {
 					return err
 				}
-				if err := cli.Pause(ctx, every); err != nil {
+				if err := concurrent.Sleep(ctx, every); err != nil {
 					return err
 				}
 			}

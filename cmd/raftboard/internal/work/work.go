@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 )
 
 type app struct {
@@ -214,7 +215,7 @@ func (a *app) heartbeat(ctx context.Context, op *boardpb.Heartbeat, every time.D
 		if err := a.console.PrintResult(r, text); err != nil || every == 0 {
 			return err
 		}
-		if err := cli.Pause(ctx, every); err != nil {
+		if err := concurrent.Sleep(ctx, every); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
 )
 
 const (
@@ -152,7 +153,7 @@ func signalledWithUs(ctx context.Context, err error) bool {
 	if !errors.As(err, &exit) || exit.Status != 128+int(syscall.SIGTERM) && exit.Status != 128+int(syscall.SIGINT) {
 		return false
 	}
-	return cli.Pause(ctx, cli.SameSignal) != nil
+	return concurrent.Sleep(ctx, cli.SameSignal) != nil
 }
 
 // watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends the
