@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -98,6 +99,18 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 		return refused != nil || s.GetLeader().GetNodeId() != "" && int(s.GetVoters()) == o.Nodes && allReady(s)
 	})
 	return c, errors.Join(refused, err)
+}
+
+// AwaitLevel waits until the cluster runs at the highest feature level that all its nodes allow.
+func (c *Cluster) AwaitLevel(ctx context.Context) error {
+	return c.Await(ctx, startWithin, "the cluster did not reach its newest feature level", func() bool {
+		record := c.Status(ctx).GetCluster()
+		var allowed []uint32
+		for _, n := range record.GetNodes() {
+			allowed = append(allowed, n.GetMaxLevel())
+		}
+		return len(allowed) == len(c.Nodes) && record.GetLevel() >= slices.Min(allowed)
+	})
 }
 
 // Endpoints are the addresses of all nodes for a client, the n-th first.

@@ -51,7 +51,7 @@ func (l Load) Fanout(ctx context.Context, watchers int, f Feed) (writes, deliver
 		heard[i] = newHistogram()
 		all.Go(func() { errs[i] = o.listen(ctx, next, heard[i]) }) // ends behind the last version, or with ctx
 	}
-	l.Callers, l.began = 1, func() { o.counting.Store(true) }
+	l.Callers, l.began = 1, append(l.began, func() { o.counting.Store(true) })
 	var version uint64
 	writes, err = l.Run(ctx, Work{Do: func(ctx context.Context, _ int) error {
 		version++

@@ -26,7 +26,7 @@ type Load struct {
 	Nodes    func() []int       // processes whose CPU time is to be measured; nil: none
 	Kind     func(error) string // names an error for the count; nil: its text
 
-	began func() // told when the window begins; may be nil
+	began []func() // told when the window begins
 }
 
 const (
@@ -149,8 +149,8 @@ func (l Load) Run(ctx context.Context, w Work) (*Sample, error) {
 	}
 	rest(ctx, l.Warmup, tooMany)
 	before := l.usage()
-	if l.began != nil {
-		l.began()
+	for _, tell := range l.began {
+		tell()
 	}
 	phase.Store(counting)
 	began := time.Now()

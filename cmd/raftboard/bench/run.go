@@ -39,6 +39,8 @@ type Options struct {
 	TLS       func() (*tls.Config, error) // with nodes that run; nil is plaintext
 	NodeFlags []string                    // of serve, "--log-store=boltdb", for every node
 
+	ProfileDir string // gets CPU profiles of the nodes and of this process; "": none are taken
+
 	Progress func(string) // what is under way
 }
 
@@ -73,6 +75,10 @@ func (o *Options) Validate() error {
 		return fmt.Errorf("--duration %v --warmup %v: there must be a time to measure", o.Duration, o.Warmup)
 	case o.Encrypt && o.Endpoints != nil:
 		return errors.New("--tls is for nodes that are started here; those of --endpoints (or RAFTBOARD_ENDPOINTS: unset it) are asked with --cacert")
+	case o.ProfileDir != "" && o.Endpoints != nil:
+		return errors.New("--profile-dir is for nodes that are started here; ask those of --endpoints at /debug/pprof/ on their admin port")
+	case o.ProfileDir != "" && o.Duration < time.Second:
+		return errors.New("--profile-dir needs a --duration of at least 1s")
 	case len(o.NodeFlags) > 0 && o.Endpoints != nil:
 		return errors.New("--node-flag is for nodes that are started here, and --endpoints names others")
 	}
@@ -93,6 +99,7 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
+	measure := o.measure
 	var pids func() []int
 	if o.Endpoints == nil {
 		o.Progress("starting three nodes")
@@ -102,6 +109,11 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 		}
 		defer func() { err = errors.Join(err, end()) }()
 		o.Endpoints, o.TLS = cluster.Endpoints(0), cluster.TLS
+		if o.ProfileDir != "" {
+			measure = func(ctx context.Context, workload string, l Load) ([]Row, error) {
+				return o.measureWithProfiles(ctx, cluster, workload, l)
+			}
+		}
 		pids = func() (out []int) {
 			for _, n := range cluster.Nodes {
 				out = append(out, n.PID())
@@ -116,7 +128,7 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 			}
 			o.Progress(fmt.Sprintf("%s with %d callers for %v", workload, callers, o.Warmup+o.Duration))
 			l := Load{Callers: callers, Rate: o.Rate, Warmup: o.Warmup, Duration: o.Duration, Nodes: pids, Kind: Kind}
-			more, err := o.measure(ctx, workload, l)
+			more, err := measure(ctx, workload, l)
 			if err != nil {
 				return rows, fmt.Errorf("%s: %w", workload, err)
 			}
@@ -139,6 +151,9 @@ func startNodes(ctx context.Context, o *Options) (c *localcluster.Cluster, end f
 	}
 	c, err = localcluster.Start(ctx, localcluster.Options{Binary: o.Binary, Dir: home, Nodes: 3, TLS: o.Encrypt, As: "bench", Flags: o.NodeFlags,
 		Say: func(string, string) {}})
+	if err == nil {
+		err = c.AwaitLevel(ctx)
+	}
 	end = func() error {
 		c.Close()
 		return os.RemoveAll(home)

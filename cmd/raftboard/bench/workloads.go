@@ -8,12 +8,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
-	boardpb "raftboard/fsm/pb"
 )
 
 // Workloads lists what Work makes ready, and at last "watch", which Fanout measures, and "hold".
 func Workloads() []string {
-	return []string{"set", "append", "claim-complete", "get", "mixed", "watch", "hold"}
+	return []string{"set", "append", "claim-complete", "get", "mixed", "queue", "watch", "hold"}
 }
 
 // Work makes a workload ready, for which it may write to the board.
@@ -24,6 +23,7 @@ func Workloads() []string {
 //     posted in between, many in one transaction, which takes time and is no operation
 //   - get: a linearizable read of a key
 //   - mixed: of ten operations five gets, three sets, one append, one claim-complete
+//   - queue: an item is posted to a queue that all callers share, and the first one is claimed and completed
 func (b *Board) Work(ctx context.Context, workload string) (Work, error) {
 	switch workload {
 	case "set":
@@ -32,6 +32,8 @@ func (b *Board) Work(ctx context.Context, workload string) (Work, error) {
 		return b.appends(), nil
 	case "claim-complete":
 		return b.claims(), nil
+	case "queue":
+		return b.queue(), nil
 	case "get":
 		callers, err := b.written(ctx)
 		return b.gets(callers), err
@@ -90,46 +92,6 @@ func (b *Board) appends() Work {
 	return Work{Do: func(ctx context.Context, caller int) error {
 		return done(b.loop(caller).Append(ctx, keys[caller], b.value, client.AppendOptions{}))
 	}}
-}
-
-// postedAtOnce is how many items a caller posts in one transaction.
-const postedAtOnce = 64
-
-func (b *Board) claims() Work {
-	type stock struct{ next, posted int }
-	callers := make([]stock, b.t.Callers)
-	item := func(caller, n int) string { return fmt.Sprintf("claims/c%d-%d", caller, n) }
-	return Work{
-		Ready: func(ctx context.Context, caller int) error {
-			s := &callers[caller]
-			if s.next < s.posted {
-				return nil
-			}
-			n := postedAtOnce
-			if s.posted == 0 {
-				n = 1 + caller%postedAtOnce // so that callers do not post at the same time for ever
-			}
-			var ops []*boardpb.TxnOp
-			for i := range n {
-				set := &boardpb.Set{Key: item(caller, s.posted+i), Value: b.value}
-				ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: set}})
-			}
-			if err := done(b.loop(caller).Txn(ctx, nil, ops)); err != nil {
-				return err
-			}
-			s.posted += n
-			return nil
-		},
-		Do: func(ctx context.Context, caller int) error {
-			s := &callers[caller]
-			key := item(caller, s.next)
-			s.next++
-			lease, res, err := b.loop(caller).Claim(ctx, key, client.ClaimOptions{})
-			if err := done(res, err); err != nil {
-				return err
-			}
-			return done(lease.Complete(ctx, b.value, ""))
-		}}
 }
 
 func (b *Board) gets(callers []keySet) Work {

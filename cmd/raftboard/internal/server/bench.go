@@ -51,6 +51,7 @@ func (a *app) benchCommand() *cobra.Command {
 	f.DurationVar(&o.Duration, "duration", 10*time.Second, "how long is measured")
 	f.DurationVar(&o.Warmup, "warmup", 5*time.Second, "before that")
 	f.StringVar(&o.Dir, "dir", "", "where the nodes that it starts keep their data (default: for temporary files, if that is a disk)")
+	f.StringVar(&o.ProfileDir, "profile-dir", "", "write CPU profiles of the leader, the followers and this client here, for each workload")
 	f.BoolVar(&o.Encrypt, "tls", false, "let the nodes that it starts speak TLS")
 	f.StringArrayVar(&o.NodeFlags, "node-flag", nil, "a flag of serve for the nodes that it starts, as --node-flag=--log-level=warn")
 	return c

@@ -1,0 +1,79 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// postedAtOnce is how many items a caller posts in one batch.
+	postedAtOnce = 64
+	allItems     = "claims/*"
+)
+
+func itemKey(caller, n int) string { return fmt.Sprintf("claims/c%d-%d", caller, n) }
+
+// Restock returns a Work.Ready for operations that each use up one item. Whenever a caller has used as
+// many items as it posted, post adds a batch of n more, numbered from first.
+func Restock(callers int, post func(ctx context.Context, caller, first, n int) error) func(context.Context, int) error {
+	stocks := make([]struct{ used, posted int }, callers)
+	return func(ctx context.Context, caller int) error {
+		s := &stocks[caller]
+		if s.used == s.posted {
+			n := postedAtOnce
+			if s.posted == 0 {
+				n = 1 + caller%postedAtOnce // so that callers do not post at the same time for ever
+			}
+			if err := post(ctx, caller, s.posted, n); err != nil {
+				return err
+			}
+			s.posted += n
+		}
+		s.used++
+		return nil
+	}
+}
+
+func (b *Board) postBatch(ctx context.Context, caller, first, n int) error {
+	var ops []*boardpb.TxnOp
+	for i := range n {
+		set := &boardpb.Set{Key: itemKey(caller, first+i), Value: b.value}
+		ops = append(ops, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: set}})
+	}
+	return done(b.loop(caller).Txn(ctx, nil, ops))
+}
+
+func (b *Board) claims() Work {
+	next := make([]int, b.t.Callers)
+	return Work{
+		Ready: Restock(b.t.Callers, b.postBatch),
+		Do: func(ctx context.Context, caller int) error {
+			key := itemKey(caller, next[caller])
+			next[caller]++
+			lease, res, err := b.loop(caller).Claim(ctx, key, client.ClaimOptions{})
+			if err := done(res, err); err != nil {
+				return err
+			}
+			return done(lease.Complete(ctx, b.value, ""))
+		}}
+}
+
+// queue never finds the queue empty, because every caller posts before it claims.
+func (b *Board) queue() Work {
+	posted := make([]int, b.t.Callers)
+	return Work{Do: func(ctx context.Context, caller int) error {
+		loop := b.loop(caller)
+		posted[caller]++
+		if err := done(loop.Post(ctx, itemKey(caller, posted[caller]), b.value)); err != nil {
+			return err
+		}
+		lease, res, err := loop.ClaimNext(ctx, allItems, client.ClaimOptions{})
+		if err := done(res, err); err != nil {
+			return err
+		}
+		return done(lease.Complete(ctx, b.value, ""))
+	}}
+}
