@@ -34,12 +34,9 @@ const (
 // out an election several times over.
 const closingTime = time.Minute
 
-// settle ends a lease according to what the work function returned. A result is sent even if the
-// lease seems lost, because the board decides that.
-func (w *worker) settle(lease *Lease, done Done, err error) Attempt {
+// settle ends a lease whose work function returned an error.
+func (w *worker) settle(lease *Lease, err error) Attempt {
 	switch {
-	case err == nil:
-		return w.complete(lease, done)
 	case errors.Is(err, ErrStopWork):
 		w.stop(err)
 		return w.giveBack(lease, err)
@@ -55,13 +52,26 @@ func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
 	return Attempt{Key: l.Key(), Number: l.Attempt(), Outcome: outcome, Err: err}
 }
 
-func (w *worker) complete(lease *Lease, done Done) Attempt {
-	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) {
-		return lease.Complete(ctx, done.Result, done.ResultsKey)
+// complete hands in a result, even if the lease seems lost, because the board decides that. Unless the
+// worker drains, the same command claims the next item. If that claim is refused, the slot's own next
+// claim meets the refusal again and deals with it.
+func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ Attempt, next *Lease) {
+	err := w.insist(lease, func(ctx context.Context) (res *boardpb.Result, err error) {
+		if w.claiming.Err() != nil {
+			return lease.Complete(ctx, done.Result, done.ResultsKey)
+		}
+		next, res, err = lease.completeWith(ctx, holding, done, w.claimOp())
+		return res, err
 	})
+	if err != nil {
+		return w.notCompleted(lease, err), nil
+	}
+	return lease.attemptWith(AttemptDone, nil), next
+}
+
+// notCompleted ends an attempt whose completion was refused or got no answer.
+func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	switch {
-	case err == nil:
-		return lease.attemptWith(AttemptDone, nil)
 	case lease.Context().Err() != nil || survivable(err):
 		return w.lookUp(lease, err)
 	case errors.Is(err, ErrLimitBoardBytes):

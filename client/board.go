@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -34,7 +35,8 @@ type Board struct {
 	sweepAt     int                   // the size of shown at which old entries are dropped
 	phasesRead  map[string]uint64     // the versions of completed phases that this handle was shown
 
-	lines waitLines
+	lines       waitLines
+	notCombined atomic.Pointer[time.Time] // when the cluster last refused to complete and claim in one command
 }
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the
@@ -144,7 +146,7 @@ func keepsOrEnds(cmd *boardpb.Command) bool {
 	switch cmd.Op.(type) {
 	case *boardpb.Command_Heartbeat, *boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_Release, *boardpb.Command_ForceRelease,
 		*boardpb.Command_LoopClose:
-		return true
+		return !grants(cmd) // only its identity finds a grant whose answer was lost
 	}
 	return false
 }

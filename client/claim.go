@@ -139,6 +139,8 @@ func grants(cmd *boardpb.Command) bool {
 	switch op := cmd.Op.(type) {
 	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext, *boardpb.Command_PhaseLock:
 		return true
+	case *boardpb.Command_Complete:
+		return op.Complete.GetNext() != nil
 	case *boardpb.Command_Txn:
 		for _, o := range op.Txn.Ops {
 			if o.GetClaim() != nil {
@@ -164,6 +166,10 @@ func granted(cmd *boardpb.Command, res *boardpb.Result) []grant {
 			return out
 		}
 		return []grant{{grantedKey(cmd, res), res}}
+	case *boardpb.Command_Complete:
+		if len(res.Results) > 0 && res.Results[0].Outcome == boardpb.Outcome_OUTCOME_OK {
+			return []grant{{res.Results[0].Key, res.Results[0]}}
+		}
 	case *boardpb.Command_Txn:
 		var out []grant
 		for i, o := range op.Txn.Ops {

@@ -31,7 +31,8 @@ type WorkOptions struct {
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
 	Abort <-chan struct{}
-	// OnItem is called after each attempt.
+	// OnItem is called after each attempt. A completion may have claimed the next item by then; if OnItem
+	// stops the worker, that item goes back without using up an attempt.
 	OnItem func(Attempt)
 	// OnProgress is called about twice a second, and once more before Work returns.
 	OnProgress func(WorkProgress)
@@ -64,7 +65,7 @@ const partingTime = 3 * time.Second
 
 // Work works on items until ctx ends: it waits for the next item, runs fn, and completes the item
 // with what fn returns, or fails it with fn's error. A result that the board does not accept fails
-// the item too.
+// the item too. From feature level 2 on, each completion claims the next item in the same commit.
 //
 // The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
 // loops and returns nil. fn's own context ends only when its lease is lost or the work is aborted;
@@ -180,7 +181,7 @@ func (w *worker) runSlot(opts LoopOptions) {
 			loop, err = w.b.OpenLoop(w.claiming, opts)
 		}
 		if err == nil {
-			err = w.one(loop)
+			err = w.series(loop)
 		}
 		if errors.Is(err, ErrLoopEnded) {
 			loop = nil // it was silent for too long, in a pause perhaps; the next one starts afresh
@@ -200,33 +201,44 @@ func (w *worker) runSlot(opts LoopOptions) {
 	}
 }
 
-// one claims an item and works on it, unless none comes in time.
-func (w *worker) one(loop *Loop) error {
+// series claims an item, unless none comes in time, and works for as long as each completion brings another.
+func (w *worker) series(loop *Loop) error {
 	holding, letGo := context.WithCancel(context.WithoutCancel(w.working))
 	defer letGo() // also when fn panics
 	lease, err := w.next(holding, loop)
-	if lease == nil {
-		return err
+	for lease != nil {
+		var ended Attempt
+		w.attemptBegan()
+		ended, lease = w.attempt(holding, lease)
+		w.attemptEnded(ended)
 	}
-	w.attemptBegan()
+	return err
+}
+
+// attempt works on one item. It also returns the next one, if the completion claimed it.
+func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease) {
 	if w.claiming.Err() != nil {
-		w.attemptEnded(w.giveBack(lease, nil))
-		return nil
+		return w.giveBack(lease, nil), nil
 	}
 	// An abort ends only fn's context: the lease is renewed until fn has returned.
 	ctx, cancel := context.WithCancelCause(lease.Context())
 	defer cancel(ErrWorkEnded)
 	defer context.AfterFunc(w.working, func() { cancel(ErrAborted) })()
 	done, err := w.fn(ctx, lease)
-	w.attemptEnded(w.settle(lease, done, err))
-	return nil
+	if err != nil {
+		return w.settle(lease, err), nil
+	}
+	return w.complete(holding, lease, done)
+}
+
+func (w *worker) claimOp() *boardpb.ClaimNext {
+	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration)}
 }
 
 // next claims the next item, and waits for one if none is ready.
 func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
-		op := &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration)}
-		lease, res, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+		lease, res, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: w.claimOp()}})
 		_, err = lenient(res, err)
 		return lease, err
 	}

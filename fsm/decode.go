@@ -44,6 +44,16 @@ type slot struct {
 	opSet   boardpb.Command_Set
 	add     boardpb.Append
 	opAdd   boardpb.Command_Append
+	done    completion
+}
+
+// completion is the memory of a Complete and of its claim. That claim never waits, so the state does not keep it.
+type completion struct {
+	op         boardpb.Command_Complete
+	complete   boardpb.Complete
+	next       boardpb.ClaimNext
+	durationMs int64
+	pattern    string // outlives the command, since the next one mostly has the same
 }
 
 // slotsKept bounds what is kept after an entry with very many commands.
@@ -64,6 +74,9 @@ func (d *decoder) release() {
 		s.command.Reset()
 		s.set.Reset()
 		s.add.Reset()
+		if s.done.op.Complete != nil {
+			s.done = completion{pattern: s.done.pattern}
+		}
 	}
 	clear(d.commands)
 	if d.used = 0; len(d.room) > slotsKept {
@@ -174,9 +187,8 @@ func (s *slot) op(num protowire.Number, b []byte) bool {
 		c.Op = o
 		return proto.Unmarshal(b, o.Release) == nil
 	case 64:
-		o := &boardpb.Command_Complete{Complete: &boardpb.Complete{}}
-		c.Op = o
-		return proto.Unmarshal(b, o.Complete) == nil
+		s.done.op.Complete, c.Op = &s.done.complete, &s.done.op
+		return s.done.decode(b)
 	}
 	return false
 }
@@ -231,6 +243,41 @@ func decodeAppend(b []byte, o *boardpb.Append) bool {
 			o.Summary, ok = text(f.bytes)
 		case f.is(9, protowire.VarintType):
 			o.Unique = f.number != 0
+		default:
+			return false
+		}
+		return ok
+	})
+}
+
+func (c *completion) decode(b []byte) bool {
+	o := &c.complete
+	return inOrder(b, func(f field) (ok bool) {
+		switch ok = true; {
+		case f.is(1, protowire.BytesType):
+			o.Key, ok = text(f.bytes)
+		case f.is(2, protowire.VarintType):
+			o.Generation = f.number
+		case f.is(3, protowire.BytesType):
+			o.Result = bytes.Clone(f.bytes)
+		case f.is(4, protowire.BytesType):
+			o.ResultsKey, ok = text(f.bytes)
+		case f.is(6, protowire.BytesType):
+			o.Next, ok = &c.next, c.decodeNext(f.bytes)
+		default:
+			return false
+		}
+		return ok
+	})
+}
+
+func (c *completion) decodeNext(b []byte) bool {
+	return inOrder(b, func(f field) (ok bool) {
+		switch ok = true; {
+		case f.is(1, protowire.BytesType):
+			c.next.Pattern, ok = same(&c.pattern, f.bytes)
+		case f.is(2, protowire.VarintType):
+			c.durationMs, c.next.DurationMs = int64(f.number), &c.durationMs
 		default:
 			return false
 		}

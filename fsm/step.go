@@ -105,16 +105,17 @@ func (m *machine) expire(c *boardpb.Command) {
 	if c.Board != state.ClusterBoard && s.BoardExists(c.Board) && !s.Paused(c.Board) {
 		x := s.BeginTxn(c.Board, nil)
 		board.ExpireNamed(x, c)
-		if next := c.GetClaimNext(); next != nil {
+		next := cmp.Or(c.GetClaimNext(), c.GetComplete().GetNext())
+		if next != nil {
 			candidates := s.DueLeases(c.Board, m.scan)
 			m.scan -= len(candidates)
 			board.ExpireCandidates(x, next.Pattern, candidates)
 		}
 		due = m.expireOn(x, c.Board, due)
 		// Claims that wait are served first, so it may take several items until one is left for this claim.
-		for more := c.GetClaimNext() != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
+		for more := next != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
 			x = s.BeginTxn(c.Board, nil)
-			more = board.FreeCandidate(x, c.GetClaimNext())
+			more = board.FreeCandidate(x, next)
 			m.expireOn(x, c.Board, nil)
 		}
 	}
@@ -278,6 +279,9 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 		return r
 	}
 	m.rest = board.Serve(x, x.ChangedLeases())
+	if o := c.GetComplete(); o.GetNext() != nil {
+		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
+	}
 	files.Wake(x)
 	return r
 }

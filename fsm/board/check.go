@@ -137,6 +137,9 @@ func checkTxn(c *boardpb.Command, o *boardpb.Txn) *boardpb.Result {
 		if o.GetClaim().GetWaitMs() != 0 {
 			return bad(fmt.Sprintf("ops/%d/wait_ms", i), "a txn waits for nothing")
 		}
+		if o.GetComplete().GetNext() != nil {
+			return bad(fmt.Sprintf("ops/%d/next", i), "only a completion by itself can claim the next item")
+		}
 		if o.GetAppend().GetUnique() {
 			return bad(fmt.Sprintf("ops/%d/unique", i), "only an append by itself can be unique")
 		}

@@ -183,7 +183,11 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 		k.Key = named
 	}
 	for i, one := range r.Results {
-		k.Numbers = append(k.Numbers, numbersOf(c, i, one)...)
+		if c.GetComplete() != nil {
+			keepNext(k, one)
+		} else {
+			k.Numbers = append(k.Numbers, numbersOf(c, i, one)...)
+		}
 	}
 	k.Numbers = append(k.Numbers, placesOf(c.GetClaim().GetKeys(), r.InTheWay)...)
 	k.Numbers = append(k.Numbers, r.File.GetNumbers()...)

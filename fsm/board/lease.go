@@ -20,9 +20,7 @@ var (
 		reach: func(o *boardpb.Complete) Reach {
 			return Reach{Keys: withCited([]string{o.Key, cmp.Or(o.ResultsKey, o.Key)}, o)}
 		},
-		recall: func(x *state.Txn, _ *boardpb.Kept, r *boardpb.Result) {
-			r.ResultRef = resultRef(x.Command().GetComplete(), r.Version)
-		}})
+		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete})
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
 		check: func(o *boardpb.Fail) *boardpb.Result {
 			if o.RetryAfterMs < 0 || o.RetryAfterMs > state.MaxLeaseMs {

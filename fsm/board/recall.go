@@ -54,12 +54,16 @@ func recallOp(x *state.Txn, c *boardpb.Command, k *boardpb.Kept, r *boardpb.Resu
 			return
 		}
 	}
-	if k.Code == boardpb.Code_CODE_WRONG_MODE {
+	recallNamespace(x, r)
+	recallOutcome(x, k, r)
+}
+
+func recallNamespace(x *state.Txn, r *boardpb.Result) {
+	if r.Code == boardpb.Code_CODE_WRONG_MODE {
 		if space := x.Space(r.Key); space != nil {
 			r.Namespace = space.Pattern.String()
 		}
 	}
-	recallOutcome(x, k, r)
 }
 
 // recallFile adds what an operation on files answered beside versions; the text of a view is not

@@ -5550,12 +5550,15 @@ func (x *Release) GetRefund() bool {
 }
 
 type Complete struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Result        []byte                 `protobuf:"bytes,3,opt,name=result,proto3,oneof" json:"result,omitempty"`
-	ResultsKey    string                 `protobuf:"bytes,4,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"` // store the result here, in the same commit
-	Cites         []string               `protobuf:"bytes,5,rep,name=cites,proto3" json:"cites,omitempty"`                             // of the result
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Result     []byte                 `protobuf:"bytes,3,opt,name=result,proto3,oneof" json:"result,omitempty"`
+	ResultsKey string                 `protobuf:"bytes,4,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"` // store the result here, in the same commit
+	Cites      []string               `protobuf:"bytes,5,rep,name=cites,proto3" json:"cites,omitempty"`                             // of the result
+	// Claims the next item in the same commit, without waiting. Its answer is Result.results[0], and the
+	// completion stands whatever that says. It needs feature level 2, and cannot stand in a txn.
+	Next          *ClaimNext `protobuf:"bytes,6,opt,name=next,proto3" json:"next,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5621,6 +5624,13 @@ func (x *Complete) GetResultsKey() string {
 func (x *Complete) GetCites() []string {
 	if x != nil {
 		return x.Cites
+	}
+	return nil
+}
+
+func (x *Complete) GetNext() *ClaimNext {
+	if x != nil {
+		return x.Next
 	}
 	return nil
 }
@@ -10334,7 +10344,7 @@ type Result struct {
 	TtlMs          int64                  `protobuf:"varint,41,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	Ended          []*Ended               `protobuf:"bytes,42,rep,name=ended,proto3" json:"ended,omitempty"`     // leases of the calling loop that ended without its doing
 	Loops          []*LoopStatus          `protobuf:"bytes,43,rep,name=loops,proto3" json:"loops,omitempty"`     // keepalive: what became of each
-	Results        []*Result              `protobuf:"bytes,50,rep,name=results,proto3" json:"results,omitempty"` // txn: one per operation; claim of several keys: one per key
+	Results        []*Result              `protobuf:"bytes,50,rep,name=results,proto3" json:"results,omitempty"` // txn: one per operation; claim of several keys: one per key; complete: that of next
 	FailedGuard    *uint32                `protobuf:"varint,51,opt,name=failed_guard,json=failedGuard,proto3,oneof" json:"failed_guard,omitempty"`
 	FailedOp       *uint32                `protobuf:"varint,52,opt,name=failed_op,json=failedOp,proto3,oneof" json:"failed_op,omitempty"`
 	RetryAfterMs   int64                  `protobuf:"varint,60,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
@@ -13028,7 +13038,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06refund\x18\x03 \x01(\bR\x06refund\"\x9b\x01\n" +
+	"\x06refund\x18\x03 \x01(\bR\x06refund\"\xce\x01\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -13037,7 +13047,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06result\x18\x03 \x01(\fH\x00R\x06result\x88\x01\x01\x12\x1f\n" +
 	"\vresults_key\x18\x04 \x01(\tR\n" +
 	"resultsKey\x12\x14\n" +
-	"\x05cites\x18\x05 \x03(\tR\x05citesB\t\n" +
+	"\x05cites\x18\x05 \x03(\tR\x05cites\x121\n" +
+	"\x04next\x18\x06 \x01(\v2\x1d.raftboard.board.v1.ClaimNextR\x04nextB\t\n" +
 	"\a_result\"\x8a\x01\n" +
 	"\x04Fail\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -14290,106 +14301,107 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	47,  // 101: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	49,  // 102: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	53,  // 103: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	66,  // 104: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	67,  // 105: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	4,   // 106: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	70,  // 107: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	71,  // 108: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 109: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 110: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	72,  // 111: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 112: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 113: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	71,  // 114: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 115: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 116: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	84,  // 117: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	140, // 118: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 119: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 120: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	89,  // 121: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	87,  // 122: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 123: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 124: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 125: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	92,  // 126: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	5,   // 127: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 128: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	94,  // 129: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 130: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 131: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	137, // 132: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	10,  // 133: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 134: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 135: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 136: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 137: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 138: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	100, // 139: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	99,  // 140: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 141: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	67,  // 142: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	10,  // 143: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 144: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	92,  // 145: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	104, // 146: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	94,  // 147: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	108, // 148: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	105, // 149: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 150: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	106, // 151: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	107, // 152: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	94,  // 153: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 154: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	141, // 155: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 156: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 157: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	101, // 158: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	85,  // 159: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	102, // 160: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	142, // 161: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	81,  // 162: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 163: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 164: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 165: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	116, // 166: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	110, // 167: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	86,  // 168: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	93,  // 169: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	95,  // 170: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	97,  // 171: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	98,  // 172: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	115, // 173: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	120, // 174: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	114, // 175: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	87,  // 176: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	88,  // 177: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	90,  // 178: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	103, // 179: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	119, // 180: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 181: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	81,  // 182: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 183: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	83,  // 184: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	113, // 185: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	112, // 186: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	81,  // 187: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	111, // 188: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	96,  // 189: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	143, // 190: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	144, // 191: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	145, // 192: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	146, // 193: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	147, // 194: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	148, // 195: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	118, // 196: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	19,  // 197: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	101, // 198: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	199, // [199:199] is the sub-list for method output_type
-	199, // [199:199] is the sub-list for method input_type
-	199, // [199:199] is the sub-list for extension type_name
-	199, // [199:199] is the sub-list for extension extendee
-	0,   // [0:199] is the sub-list for field type_name
+	56,  // 104: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	66,  // 105: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	67,  // 106: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	4,   // 107: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	70,  // 108: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	71,  // 109: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 110: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 111: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	72,  // 112: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 113: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 114: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	71,  // 115: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 116: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 117: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	84,  // 118: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	140, // 119: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 120: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 121: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	89,  // 122: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	87,  // 123: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 124: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 125: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 126: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	92,  // 127: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	5,   // 128: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 129: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	94,  // 130: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 131: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 132: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	137, // 133: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	10,  // 134: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 135: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 136: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 137: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 138: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 139: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	100, // 140: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	99,  // 141: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 142: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	67,  // 143: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	10,  // 144: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 145: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	92,  // 146: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	104, // 147: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	94,  // 148: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	108, // 149: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	105, // 150: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 151: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	106, // 152: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	107, // 153: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	94,  // 154: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 155: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	141, // 156: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 157: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 158: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	101, // 159: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	85,  // 160: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	102, // 161: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	142, // 162: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	81,  // 163: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 164: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 165: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 166: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	116, // 167: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	110, // 168: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	86,  // 169: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	93,  // 170: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	95,  // 171: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	97,  // 172: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	98,  // 173: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	115, // 174: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	120, // 175: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	114, // 176: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	87,  // 177: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	88,  // 178: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	90,  // 179: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	103, // 180: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	119, // 181: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 182: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	81,  // 183: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 184: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	83,  // 185: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	113, // 186: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	112, // 187: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	81,  // 188: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	111, // 189: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	96,  // 190: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	143, // 191: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	144, // 192: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	145, // 193: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	146, // 194: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	147, // 195: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	148, // 196: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	118, // 197: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	19,  // 198: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	101, // 199: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	200, // [200:200] is the sub-list for method output_type
+	200, // [200:200] is the sub-list for method input_type
+	200, // [200:200] is the sub-list for extension type_name
+	200, // [200:200] is the sub-list for extension extendee
+	0,   // [0:200] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

@@ -34,11 +34,7 @@ func (e *encoder) body(c *boardpb.Command) bool {
 		e.claim(o.Claim)
 	case *boardpb.Command_ClaimNext:
 		e.u64(61)
-		e.textField(1, o.ClaimNext.Pattern)
-		e.optionalField(2, o.ClaimNext.DurationMs)
-		e.numberField(3, o.ClaimNext.After)
-		e.signedField(4, o.ClaimNext.WaitMs)
-		e.signedField(5, o.ClaimNext.ConfirmMs)
+		e.claimNext(o.ClaimNext)
 	case *boardpb.Command_Heartbeat:
 		e.u64(62)
 		e.textField(1, o.Heartbeat.Key)
@@ -107,6 +103,19 @@ func (e *encoder) complete(o *boardpb.Complete) {
 	}
 	e.textField(4, o.ResultsKey)
 	e.textsField(5, o.Cites)
+	if o.Next != nil {
+		e.u64(6)
+		e.claimNext(o.Next)
+		e.u64(0)
+	}
+}
+
+func (e *encoder) claimNext(o *boardpb.ClaimNext) {
+	e.textField(1, o.Pattern)
+	e.optionalField(2, o.DurationMs)
+	e.numberField(3, o.After)
+	e.signedField(4, o.WaitMs)
+	e.signedField(5, o.ConfirmMs)
 }
 
 // A field is written with its number, if it is set.

@@ -1,0 +1,86 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// combineAgainAfter is how long a board handle completes and claims separately after the cluster has
+// refused to do both at once. The feature level may rise while a worker runs.
+const combineAgainAfter = time.Minute
+
+// NextOptions of Lease.CompleteAndClaimNext.
+type NextOptions struct {
+	Duration time.Duration // of the next lease; 0: the namespace's default
+	Timeout  time.Duration // bounds the call; 0: Config.Timeout, or the deadline of ctx
+}
+
+// CompleteAndClaimNext is Complete and then Loop.ClaimNext, in one commit. The claim does not wait, and
+// claims that wait are served before it.
+//
+// The Result and the error are those of the completion, and a refused completion claims nothing. After
+// an accepted one, Results[0] is the answer to the claim. The Lease is nil if that is the outcome timeout
+// or a refusal; the item is done all the same.
+//
+// As in Loop.Claim, ctx is the context of the next item's work. Do not pass this lease's Context, which
+// ends with the completion. If the outcome is unknown, the client finds out and gives the next item back.
+//
+// Below feature level 2 it sends two commands. Under WithIdempotencyKey it cannot, and returns ErrNotActive.
+func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern string, opts NextOptions) (*Lease, *boardpb.Result, error) {
+	work := ctx
+	if opts.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, opts.Timeout)
+		defer cancel()
+	}
+	claim := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration)}
+	next, res, err := l.completeWith(ctx, work, done, claim)
+	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || len(res.Results) > 0 {
+		return next, res, err
+	}
+	next, claimed, err := l.loop.claim(ctx, work, ClaimOptions{}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: claim}})
+	if err != nil {
+		refused, ok := errors.AsType[*Error](err)
+		if !ok {
+			refused = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, err, "%v", err)
+		}
+		claimed = refused.Result
+	}
+	res.Results = []*boardpb.Result{claimed}
+	return next, res, nil
+}
+
+// completeWith completes the item and claims for work in the same command. If the cluster cannot do
+// that, it only completes, and the Result has no Results.
+func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
+	b, ownKey := l.loop.b, stringFrom(ctx, identityKey) != ""
+	if at := b.notCombined.Load(); at == nil || ownKey || time.Since(*at) >= combineAgainAfter {
+		next, res, err = l.completeAndClaim(ctx, work, done, claim)
+		// At the limit of idempotency keys, an attached loop may still complete.
+		if ownKey || !errors.Is(err, ErrNotActive) && !errors.Is(err, ErrLimitKeys) {
+			return next, res, err
+		}
+		b.notCombined.Store(new(time.Now()))
+	}
+	res, err = l.Complete(ctx, done.Result, done.ResultsKey)
+	return nil, res, err
+}
+
+func (l *Lease) completeAndClaim(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
+	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Next: claim}
+	ans, err := l.loop.submit(ctx, work, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
+	if err != nil {
+		return nil, nil, err
+	}
+	if ans.result.Outcome == boardpb.Outcome_OUTCOME_OK {
+		l.finish()
+	}
+	if len(ans.leases) > 0 {
+		next = ans.leases[0]
+	}
+	res, err = l.loop.c.strict(l.written(ans))
+	return next, res, err
+}

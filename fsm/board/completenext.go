@@ -1,0 +1,88 @@
+package board
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// ClaimAfterComplete runs the claim that an accepted completion brings with it, and adds its answer to r.
+// It comes after Serve, so claims that wait keep their turn; unserved says that Serve left some for a
+// later commit. A claim that is refused stages nothing, so the completion stands.
+func ClaimAfterComplete(x *state.Txn, o *boardpb.Complete, r *boardpb.Result, unserved bool) {
+	p, next := admitNext(x, o.Next)
+	if next == nil {
+		if next = grantNext(x, o, p, unserved); next.Code != boardpb.Code_CODE_UNSPECIFIED {
+			Refused(x, next)
+		}
+	}
+	next.Rev = x.PendingRev()
+	r.Results = []*boardpb.Result{Explain(next)}
+}
+
+// admitNext checks the form and the scope of the claim. Check and MayAct leave that out, because they
+// would refuse the completion too.
+func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Result) {
+	p, why := state.ParsePattern(o.Pattern)
+	switch {
+	case why != "":
+		return p, bad("pattern", "pattern %+q: %s", clip(o.Pattern), why)
+	case o.WaitMs != 0 || o.ConfirmMs != 0 || o.After != 0:
+		return p, bad("next", "the claim of a completion takes only a pattern and a duration")
+	}
+	return p, firstBad(checkDuration("duration_ms", o.DurationMs),
+		Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{o.Pattern}}))
+}
+
+// grantNext is nextNow in a commit that has already changed items. The queues and their counts do not
+// show those changes yet, so its timeout has no counts.
+func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool) *boardpb.Result {
+	spaces, r := leasedSpaces(x.Schema(), p)
+	if r != nil {
+		return r
+	}
+	first := firstReady(x, p, spaces, 0)
+	if completed := x.Lease(o.Key); completed.Dependents > 0 {
+		x.Dependents(completed, func(l *boardpb.Lease) bool {
+			if l.QueuePos > 0 && p.Match(l.Key) && (first == nil || state.CompareQueued(l, first) < 0) {
+				first = l
+			}
+			return true
+		})
+	}
+	if first != nil && !unserved {
+		// A waiting claim of several keys may just have taken the head of the queue.
+		if l := x.Lease(first.Key); l.GetQueuePos() > 0 {
+			return grant(x, x.Space(l.Key), l.Key, l, o.Next.DurationMs)
+		}
+	}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: o.Next.Pattern}
+}
+
+// keepNext stores the answer to the claim in those fields of k that an accepted completion leaves empty.
+func keepNext(k *boardpb.Kept, next *boardpb.Result) {
+	k.Key, k.Field, k.ExpiresTMs = next.Key, next.Field, next.ExpiresTMs
+	k.Got, k.Number = max(next.Got, uint64(next.DurationMs)), next.Limit
+	k.Numbers = append(k.Numbers, uint64(next.Outcome), uint64(next.Code), next.Generation, next.Version)
+}
+
+// recallComplete rebuilds the answer to a completion, and to its claim from what keepNext stored.
+func recallComplete(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	o := x.Command().GetComplete()
+	r.ResultRef = resultRef(o, r.Version)
+	if o.Next == nil || k.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return
+	}
+	_, next := admitNext(x, o.Next) // a retry with a narrower credential must not see the item
+	if next == nil {
+		next = &boardpb.Result{Outcome: boardpb.Outcome(k.Numbers[0]), Code: boardpb.Code(k.Numbers[1]),
+			Generation: k.Numbers[2], Version: k.Numbers[3],
+			Key: k.Key, Field: k.Field, Got: k.Got, Limit: k.Number, ExpiresTMs: k.ExpiresTMs, ExpiresInMs: r.ExpiresInMs}
+	}
+	if next.Outcome == boardpb.Outcome_OUTCOME_OK {
+		recallClaim(x, k, next)
+	}
+	recallNamespace(x, next)
+	next.Rev, next.Replayed = k.Rev, true
+	r.Key, r.Field, r.Got, r.Limit, r.ExpiresTMs, r.ExpiresInMs = o.Key, "", 0, 0, 0, 0
+	r.Results = []*boardpb.Result{Explain(next)}
+}
