@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"golang.org/x/sync/errgroup"
+
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 )
@@ -61,19 +63,48 @@ func (b *Board) claims() Work {
 		}}
 }
 
-// queue never finds the queue empty, because every caller posts before it claims.
+// postAndClaim never finds the queue empty, because every caller posts before it claims.
+func (b *Board) postAndClaim(ctx context.Context, caller int, key string) (*client.Lease, error) {
+	if err := done(b.loop(caller).Post(ctx, key, b.value)); err != nil {
+		return nil, err
+	}
+	lease, res, err := b.loop(caller).ClaimNext(ctx, allItems, client.ClaimOptions{})
+	return lease, done(res, err)
+}
+
 func (b *Board) queue() Work {
 	posted := make([]int, b.t.Callers)
 	return Work{Do: func(ctx context.Context, caller int) error {
-		loop := b.loop(caller)
 		posted[caller]++
-		if err := done(loop.Post(ctx, itemKey(caller, posted[caller]), b.value)); err != nil {
-			return err
-		}
-		lease, res, err := loop.ClaimNext(ctx, allItems, client.ClaimOptions{})
-		if err := done(res, err); err != nil {
+		lease, err := b.postAndClaim(ctx, caller, itemKey(caller, posted[caller]))
+		if err != nil {
 			return err
 		}
 		return done(lease.Complete(ctx, b.value, ""))
 	}}
+}
+
+// chainedClaims gives every caller a first item, so that each operation has one to complete.
+func (b *Board) chainedClaims(ctx context.Context) (Work, error) {
+	held := make([]*client.Lease, b.t.Callers)
+	var all errgroup.Group
+	for caller := range held {
+		all.Go(func() (err error) {
+			held[caller], err = b.postAndClaim(ctx, caller, fmt.Sprintf("claims/c%d-first", caller))
+			return err
+		})
+	}
+	return Work{
+		Ready: Restock(b.t.Callers, b.postBatch),
+		Do: func(ctx context.Context, caller int) error {
+			next, res, err := held[caller].CompleteAndClaimNext(ctx, client.Done{Result: b.value}, allItems, client.NextOptions{})
+			if err := done(res, err); err != nil {
+				return err
+			}
+			if next == nil {
+				return &refusal{res.Results[0]}
+			}
+			held[caller] = next
+			return nil
+		}}, all.Wait()
 }

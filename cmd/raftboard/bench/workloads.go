@@ -12,7 +12,7 @@ import (
 
 // Workloads lists what Work makes ready, and at last "watch", which Fanout measures, and "hold".
 func Workloads() []string {
-	return []string{"set", "append", "claim-complete", "get", "mixed", "queue", "watch", "hold"}
+	return []string{"set", "append", "claim-complete", "get", "mixed", "queue", "complete-and-claim", "watch", "hold"}
 }
 
 // Work makes a workload ready, for which it may write to the board.
@@ -24,6 +24,8 @@ func Workloads() []string {
 //   - get: a linearizable read of a key
 //   - mixed: of ten operations five gets, three sets, one append, one claim-complete
 //   - queue: an item is posted to a queue that all callers share, and the first one is claimed and completed
+//   - complete-and-claim: one commit completes an item and claims the next of that queue; the items are
+//     posted as for claim-complete
 func (b *Board) Work(ctx context.Context, workload string) (Work, error) {
 	switch workload {
 	case "set":
@@ -34,6 +36,8 @@ func (b *Board) Work(ctx context.Context, workload string) (Work, error) {
 		return b.claims(), nil
 	case "queue":
 		return b.queue(), nil
+	case "complete-and-claim":
+		return b.chainedClaims(ctx)
 	case "get":
 		callers, err := b.written(ctx)
 		return b.gets(callers), err
