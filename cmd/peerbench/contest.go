@@ -2,67 +2,121 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"raftboard/cmd/raftboard/bench"
 )
 
-// system is one of the two sides, with its nodes running.
+// system is raftboard or a peer, with its nodes running.
 type system interface {
 	// open gives a place of its own for keys, and connections that so many callers share.
 	open(ctx context.Context, callers int) (place, error)
 	// pids are the node processes that live.
 	pids() []int
-	// appends names the work that adds what was not there.
-	appends() string
-	// killLeader kills the node that leads and returns how to bring it back, which waits until it
-	// takes part.
-	killLeader(ctx context.Context) (back func(context.Context) error, err error)
 	close() error
 }
 
 // place is where one measurement happens.
 type place interface {
 	work(ctx context.Context, name string) (bench.Work, error)
-	feed() bench.Feed
+	// failLeader strikes the node that leads this place. back undoes that, and waits until the node takes part.
+	failLeader(ctx context.Context, how fault) (back func(context.Context) error, err error)
 	close(ctx context.Context) error
 }
 
-// contest is one work of ours with what its user would do with etcd instead.
+// watchable is a place of a system that takes part in the workload watch.
+type watchable interface{ feed() bench.Feed }
+
+// fault is how a leader fails.
+type fault int
+
+const (
+	killed  fault = iota // SIGKILL closes its connections, as a crash does
+	stopped              // SIGSTOP leaves them open and silent, as the loss of its host does
+)
+
+// The systems.
+const (
+	raftboard   = "raftboard"
+	etcdPeer    = "etcd"
+	natsSync    = "nats-sync" // with sync_interval: always
+	natsDefault = "nats"      // acknowledges before it syncs
+)
+
+func peers() []string { return []string{etcdPeer, natsSync, natsDefault} }
+
+// The workloads. Each system does its own equivalent of them, as doc.go describes.
+const (
+	set              = "set"
+	setVsPut         = "set-vs-put"
+	appends          = "append"
+	claimComplete    = "claim-complete"
+	get              = "get"
+	watch            = "watch"
+	failover         = "failover"
+	restart          = "restart"
+	httpSet          = "http-set"
+	httpVsGRPC       = "http-vs-grpc"
+	mcpVsGRPC        = "mcp-vs-grpc"
+	streams          = "streams"
+	queue            = "queue"
+	completeAndClaim = "complete-and-claim"
+	failoverStopped  = "failover-stopped"
+	setLong          = "set-long"
+)
+
+// Works that are not workloads.
+const (
+	put           = "put"             // a write that does not compare
+	underFailures = "write, anywhere" // the same, from clients that know every node
+)
+
+// contest compares one work of raftboard with one work of a peer, which may be raftboard itself.
 type contest struct {
-	workload string
-	ours     string
-	theirs   string
+	workload     string
+	peer         string
+	ours, theirs string
 }
 
-// The works of etcd.
-const (
-	put           = "put"             // whatever is there
-	compareAndPut = "compare-and-put" // a transaction that names the revision its caller read
-	twoSteps      = "create, then compare-and-put"
-	get           = "get" // linearizable, the default
-)
-
-// Workloads that are no contest of two works.
-const (
-	watch    = "watch"
-	failover = "failover"
-	restart  = "restart"
-)
-
+// contests are in the order of the report. Scripts read that, so new ones go at the end.
 func contests() []contest {
-	return []contest{
-		{"set", "set", compareAndPut},
-		{"set-vs-put", "set", put},
-		{"append", "append", put},
-		{"claim-complete", "claim-complete", twoSteps},
-		{"get", "get", get},
+	alike := func(peer string, workloads ...string) (all []contest) {
+		for _, w := range workloads {
+			all = append(all, contest{w, peer, w, w})
+		}
+		return all
 	}
+	withNATS := []string{set, queue, completeAndClaim, failover, failoverStopped, setLong}
+	return slices.Concat(
+		[]contest{{set, etcdPeer, set, set}, {setVsPut, etcdPeer, set, put}, {appends, etcdPeer, appends, put}},
+		alike(etcdPeer, claimComplete, get, watch, failover, restart),
+		[]contest{{httpSet, etcdPeer, setOverHTTP, setOverHTTP}, {httpVsGRPC, raftboard, setOverHTTP, set}, {mcpVsGRPC, raftboard, setOverMCP, set}},
+		alike(raftboard, streams),
+		alike(etcdPeer, completeAndClaim, failoverStopped, setLong),
+		alike(natsSync, withNATS...),
+		alike(natsDefault, withNATS...),
+	)
+}
+
+// name is unique, so that a script that selects the rows named "set" gets only those of etcd.
+func (c contest) name() string {
+	if c.peer == natsSync || c.peer == natsDefault {
+		return c.workload + "-vs-" + c.peer
+	}
+	return c.workload
+}
+
+// baseline says what a workload is compared with, if that is not a peer.
+func baseline(workload string) string {
+	return map[string]string{httpVsGRPC: "gRPC", mcpVsGRPC: "gRPC", streams: "start"}[workload]
 }
 
 func workloads() []string {
 	var names []string
 	for _, c := range contests() {
-		names = append(names, c.workload)
+		if !slices.Contains(names, c.workload) {
+			names = append(names, c.workload)
+		}
 	}
-	return append(names, watch, failover, restart, httpSet, httpVsGRPC, mcpVsGRPC, streams)
+	return names
 }

@@ -1,18 +1,37 @@
-// Command peerbench runs the same work on raftboard and on etcd, and prints how they compare.
+// Command peerbench runs the same work on raftboard, etcd and NATS JetStream, and prints how they compare.
 //
 //	go run -C cmd/peerbench . --rounds 5
+//	go run -C cmd/peerbench . --peers nats-sync,nats --workloads set,queue --callers 256 -o json >/tmp/nats.json
+//	go run -C cmd/peerbench . --from /tmp/nats.json --chart /tmp/nats.svg
 //
-// One figure says little: the same machine differs by a fifth from one minute to the next. So both
+// One figure says little: the same machine differs by a fifth from one minute to the next. So the
 // systems run beside each other, three nodes each with their data on one disk, and take turns. In each
-// round one is measured right after the other, the order changes from round to round, and what is
-// printed is the median of the rounds' ratios with their spread. A round in which other processes took
-// the processor is dropped, and counted.
+// round raftboard does a work once, between the peers that do it too, and the next round reverses the
+// order. A turn begins when all nodes are idle. What is printed is the median of the rounds' ratios with
+// their spread. A round in which other processes took the processor is dropped, and counted.
 //
-// The load is that of `raftboard bench`, and its callers share as many connections on both sides. etcd is
-// built from its published source, runs with its default settings and is asked through its own client.
-// It is a module of its own, so that raftboard depends on nothing of this.
+// The load is that of `raftboard bench`, and its callers share as many connections on every side. The peers
+// are built from their published source, run with their default settings and are asked through their own
+// clients. This is a module of its own, so that raftboard depends on none of that.
 //
-// The files: contest.go says which work is compared with which, rounds.go takes turns, etcd.go and
-// raftboard.go are the two sides, failover.go kills leaders, restart.go starts them again, report.go prints.
-// faces.go, httpwork.go and streams.go measure the HTTP port.
+// NATS runs twice. The peer nats-sync has sync_interval: always, and so waits for the disk as raftboard and
+// etcd do. The peer nats has the default, and acknowledges before it syncs. Its callers connect to the
+// stream's leader. etcd's client spreads its calls over all nodes, unless --etcd-at-leader is given.
+//
+// # What the peers do
+//
+//   - set, set-long: a compare-and-set, on eight keys for each caller. NATS keeps 64 versions of a key, which
+//     is its most, raftboard 100, and etcd all. set-long lasts long enough to include snapshots.
+//   - claim-complete: etcd creates a key, and then changes it. Only raftboard has to post the items first.
+//   - queue: NATS publishes to a work-queue stream, pulls one message and has its acknowledgement confirmed.
+//     It drops the message then, whereas raftboard keeps the item and stores a result.
+//   - complete-and-claim: every system gets one round trip for an item. etcd changes one key and creates the
+//     next in one transaction. NATS pulls ahead in batches, and has each acknowledgement confirmed. NATS and
+//     raftboard also post the items, in batches of 64, within the measured time.
+//   - failover, failover-stopped: the longest time without any acknowledged write after SIGKILL or SIGSTOP
+//     of the leader. This largely reflects each system's default election timeout.
+//
+// The files: contest.go says which work is compared with which, and rounds.go takes turns. raftboard.go,
+// etcd*.go and nats*.go are the systems. failover.go and restart.go break leaders. httpwork.go and
+// streams.go measure the HTTP port. report.go prints, and chart.go draws.
 package main

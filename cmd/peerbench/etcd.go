@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
+	"net"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -17,142 +15,82 @@ import (
 	"raftboard/deploy/localcluster"
 )
 
-// etcd is the other side.
+// etcd is three of its nodes.
 type etcd struct {
-	binary, home string
-	nodes        []*etcdNode
-	admin        *clientv3.Client
-	connections  int
-	places       int // so far, for their names
+	nodes       []*etcdNode
+	admin       *clientv3.Client
+	connections int
+	atLeader    bool // callers connect to the leader only
+	places      int  // so far, for their names
 }
 
 type etcdNode struct {
-	name, client, peer string
-	id                 uint64
-	cmd                *exec.Cmd
-	ended              chan struct{}
+	process
+	client, peer string // URLs
 }
 
-const (
-	startWithin = 30 * time.Second
-	lookEvery   = 50 * time.Millisecond
-)
+var errNoLeader = errors.New("no leader is known")
 
-func startEtcd(ctx context.Context, binary, home string, connections int) (_ *etcd, err error) {
-	e := &etcd{binary: binary, home: filepath.Join(home, "etcd"), connections: connections}
+// startEtcd gives the nodes what a cluster needs and leaves all else as it comes.
+func startEtcd(ctx context.Context, binary, home string, connections int, atLeader bool) (_ *etcd, err error) {
+	e := &etcd{connections: connections, atLeader: atLeader}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, e.close())
 		}
 	}()
-	if err := os.Mkdir(e.home, 0o700); err != nil {
-		return nil, err
-	}
 	ports, err := localcluster.FreePorts(6)
 	if err != nil {
 		return nil, err
 	}
 	at := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", ports[i]) }
+	var members []string
 	for i := range 3 {
-		e.nodes = append(e.nodes, &etcdNode{name: fmt.Sprintf("etcd-%d", i+1), client: at(2 * i), peer: at(2*i + 1)})
+		n := &etcdNode{process: process{name: fmt.Sprintf("etcd-%d", i+1), home: home}, client: at(2 * i), peer: at(2*i + 1)}
+		e.nodes, members = append(e.nodes, n), append(members, n.name+"="+n.peer)
 	}
 	for _, n := range e.nodes {
-		if err := e.start(n); err != nil {
+		n.command = []string{binary, "--name", n.name, "--data-dir", filepath.Join(home, n.name),
+			"--listen-client-urls", n.client, "--advertise-client-urls", n.client,
+			"--listen-peer-urls", n.peer, "--initial-advertise-peer-urls", n.peer,
+			"--initial-cluster", strings.Join(members, ","), "--initial-cluster-state", "new"}
+		if err := n.start(); err != nil {
 			return nil, err
 		}
 	}
-	if e.admin, err = e.dial(); err != nil {
+	if e.admin, err = dialEtcd(e.nodes); err != nil {
 		return nil, err
 	}
-	return e, e.await(ctx, "the etcd nodes did not form a cluster", func(ctx context.Context) bool {
-		for _, n := range e.nodes {
-			if e.leaderOf(ctx, n) == 0 {
-				return false
-			}
-		}
-		return true
-	})
+	_, err = e.leader(ctx)
+	return e, err
 }
 
-// start gives a node what a cluster needs and leaves all else as it comes.
-func (e *etcd) start(n *etcdNode) error {
-	var members []string
-	for _, m := range e.nodes {
-		members = append(members, m.name+"="+m.peer)
-	}
-	log, err := os.OpenFile(filepath.Join(e.home, n.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer log.Close() // the child has its own copy
-	cmd := exec.Command(e.binary, "--name", n.name, "--data-dir", filepath.Join(e.home, n.name),
-		"--listen-client-urls", n.client, "--advertise-client-urls", n.client,
-		"--listen-peer-urls", n.peer, "--initial-advertise-peer-urls", n.peer,
-		"--initial-cluster", strings.Join(members, ","), "--initial-cluster-state", "new")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = e.home, log, log
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // nothing that would configure it
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	n.cmd, n.ended = cmd, make(chan struct{})
-	go func() { // ends with the child, which kill ends at the latest
-		defer close(n.ended)
-		_ = cmd.Wait() // it is killed
-	}()
-	return nil
-}
-
-func (n *etcdNode) alive() bool {
-	if n.cmd == nil {
-		return false
-	}
-	select {
-	case <-n.ended:
-		return false
-	default:
-		return true
-	}
-}
-
-func (n *etcdNode) kill() {
-	if n.alive() && n.cmd.Process.Kill() == nil {
-		<-n.ended
-	}
-}
-
-func (e *etcd) dial() (*clientv3.Client, error) {
+func dialEtcd(nodes []*etcdNode) (*clientv3.Client, error) {
 	var endpoints []string
-	for _, n := range e.nodes {
+	for _, n := range nodes {
 		endpoints = append(endpoints, n.client)
 	}
 	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 }
 
-// leaderOf asks a node who leads; 0: nobody, or it does not answer.
-func (e *etcd) leaderOf(ctx context.Context, n *etcdNode) uint64 {
+// leads asks a node whether it leads. It is an error if the node knows no leader.
+func (e *etcd) leads(ctx context.Context, n *etcdNode) (bool, error) {
+	// gRPC waits a second after a refused connection, which would count as part of a restart.
+	conn, err := net.DialTimeout("tcp", strings.TrimPrefix(n.client, "http://"), time.Second)
+	if err != nil {
+		return false, err
+	}
+	_ = conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	s, err := e.admin.Status(ctx, n.client)
 	if err != nil {
-		return 0
+		return false, err
 	}
-	n.id = s.Header.MemberId
-	return s.Leader
-}
-
-func (e *etcd) await(ctx context.Context, otherwise string, done func(context.Context) bool) error {
-	for deadline := time.Now().Add(startWithin); !done(ctx); {
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%s within %v; see the logs in %s with --keep", otherwise, startWithin, e.home)
-		}
-		select {
-		case <-time.After(lookEvery):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if s.Leader == 0 {
+		return false, errNoLeader
 	}
-	return nil
+	return s.Leader == s.Header.MemberId, nil
 }
 
 func (e *etcd) pids() (out []int) {
@@ -164,32 +102,26 @@ func (e *etcd) pids() (out []int) {
 	return out
 }
 
-func (e *etcd) appends() string { return put }
-
+// leader waits until every node knows a leader, and only one thinks that it leads.
 func (e *etcd) leader(ctx context.Context) (found *etcdNode, err error) {
-	err = e.await(ctx, "no leader of etcd was found", func(ctx context.Context) bool {
+	err = await(ctx, "no leader of etcd was found", func(ctx context.Context) error {
+		leaders := 0
 		for _, n := range e.nodes {
-			if leader := e.leaderOf(ctx, n); leader != 0 && leader == n.id {
+			leads, err := e.leads(ctx, n)
+			if err != nil {
+				return err
+			}
+			if leads {
 				found = n
+				leaders++
 			}
 		}
-		return found != nil
+		if leaders != 1 {
+			return errNoLeader
+		}
+		return nil
 	})
 	return found, err
-}
-
-func (e *etcd) killLeader(ctx context.Context) (func(context.Context) error, error) {
-	victim, err := e.leader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	victim.kill()
-	return func(ctx context.Context) error {
-		if err := e.start(victim); err != nil {
-			return err
-		}
-		return e.await(ctx, victim.name+" did not come back", func(ctx context.Context) bool { return e.leaderOf(ctx, victim) != 0 })
-	}, nil
 }
 
 func (e *etcd) close() error {

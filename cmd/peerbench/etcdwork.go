@@ -16,6 +16,7 @@ import (
 
 // etcdPlace is a prefix of its own in etcd.
 type etcdPlace struct {
+	cluster *etcd
 	prefix  string
 	clients []*clientv3.Client
 	callers int
@@ -29,33 +30,60 @@ const callerKeys = 8
 
 func (e *etcd) open(ctx context.Context, callers int) (place, error) {
 	e.places++
-	p := &etcdPlace{prefix: fmt.Sprintf("p%d/", e.places), callers: callers, value: string(bytes.Repeat([]byte("x"), valueSize))}
+	p := &etcdPlace{cluster: e, prefix: fmt.Sprintf("p%d/", e.places), callers: callers, value: string(bytes.Repeat([]byte("x"), valueSize))}
 	leader, err := e.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
 	p.leader, p.http = leader.client, newHTTPClient(callers)
+	nodes := e.nodes
+	if e.atLeader {
+		nodes = []*etcdNode{leader}
+	}
 	for range e.connections {
-		c, err := e.dial()
+		c, err := dialEtcd(nodes)
 		if err != nil {
-			return p, err
+			return nil, errors.Join(err, p.close(ctx))
 		}
 		p.clients = append(p.clients, c)
 	}
 	return p, nil
 }
 
-// close deletes the keys, as a board is deleted on our side.
+// close deletes the keys and their history, as deleting a board does, so that they do not burden later turns.
 func (p *etcdPlace) close(ctx context.Context) error {
 	p.http.CloseIdleConnections()
-	var err error
-	if len(p.clients) > 0 {
-		_, err = p.clients[0].Delete(ctx, p.prefix, clientv3.WithPrefix())
-	}
+	admin := p.cluster.admin
+	err := await(ctx, "the keys were not deleted", func(ctx context.Context) error { // many keys outlast etcd's time for a request
+		ctx, cancel := context.WithTimeout(ctx, 4*startWithin)
+		defer cancel()
+		if _, err := admin.Put(ctx, p.prefix, ""); err != nil { // a revision can be compacted only once
+			return err
+		}
+		deleted, err := admin.Delete(ctx, p.prefix, clientv3.WithPrefix())
+		if err == nil {
+			_, err = admin.Compact(ctx, deleted.Header.Revision, clientv3.WithCompactPhysical())
+		}
+		return err
+	})
 	for _, c := range p.clients {
 		err = errors.Join(err, c.Close())
 	}
 	return err
+}
+
+func (p *etcdPlace) failLeader(ctx context.Context, how fault) (func(context.Context) error, error) {
+	victim, err := p.cluster.leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return victim.fail(how, func(ctx context.Context) error {
+		leads, err := p.cluster.leads(ctx, victim)
+		if leads && how == stopped {
+			return errors.New("it has not heard of its successor")
+		}
+		return err
+	})
 }
 
 func (p *etcdPlace) client(caller int) *clientv3.Client { return p.clients[caller%len(p.clients)] }
@@ -88,7 +116,12 @@ func (p *etcdPlace) work(ctx context.Context, name string) (bench.Work, error) {
 	switch name {
 	case put:
 		return p.puts(all), nil
-	case compareAndPut:
+	case underFailures:
+		for _, c := range p.clients {
+			c.SetEndpoints(p.cluster.admin.Endpoints()...)
+		}
+		return p.puts(all), nil
+	case set:
 		return bench.Work{Do: func(ctx context.Context, caller int) (err error) {
 			o := &all[caller]
 			n := o.turn()
@@ -97,7 +130,9 @@ func (p *etcdPlace) work(ctx context.Context, name string) (bench.Work, error) {
 		}}, nil
 	case setOverHTTP:
 		return p.gatewaySets(all), nil
-	case twoSteps:
+	case completeAndClaim:
+		return p.chainedSteps(), nil
+	case claimComplete:
 		return p.twoSteps(all), nil
 	case get:
 		return p.gets(ctx, all)
@@ -140,6 +175,27 @@ func (p *etcdPlace) twoSteps(all []own) bench.Work {
 		}
 		_, err = p.swap(ctx, caller, key, at)
 		return err
+	}}
+}
+
+// chainedSteps finishes one item and claims the next in one transaction.
+func (p *etcdPlace) chainedSteps() bench.Work {
+	held := make([]struct{ item, revision int64 }, p.callers)
+	key := func(caller int, item int64) string { return fmt.Sprintf("%sitem-%d-%d", p.prefix, caller, item) }
+	return bench.Work{Do: func(ctx context.Context, caller int) error {
+		h := &held[caller]
+		this, next := key(caller, h.item), key(caller, h.item+1)
+		res, err := p.client(caller).Txn(ctx).
+			If(clientv3.Compare(clientv3.ModRevision(this), "=", h.revision), clientv3.Compare(clientv3.ModRevision(next), "=", 0)).
+			Then(clientv3.OpPut(this, p.value), clientv3.OpPut(next, p.value)).Commit()
+		if err != nil {
+			return err
+		}
+		if !res.Succeeded {
+			return errMoved
+		}
+		h.item, h.revision = h.item+1, res.Header.Revision
+		return nil
 	}}
 }
 

@@ -12,8 +12,9 @@ import (
 const (
 	gapCallers = 16                     // who write while the leader dies
 	tryTime    = 500 * time.Millisecond // then a caller gives a write up and sends another
-	steadyTime = time.Second            // of writes before the leader is killed, and after they go on
-	gapWithin  = 20 * time.Second
+	tryStagger = 25 * time.Millisecond  // less for each further caller: retries in step would round the gap up
+	steadyTime = time.Second            // of writes before the leader fails, and after they go on
+	gapWithin  = 40 * time.Second
 )
 
 // gaps knows the longest time between two acknowledged writes, whoever made them.
@@ -47,25 +48,12 @@ func (g *gaps) since(at time.Time) (acknowledged bool, longest time.Duration) {
 	return g.last.After(at), g.longest
 }
 
-// adding makes the work ready that adds what was not there, at a place of its own, which end removes.
-func adding(ctx context.Context, s system, callers int) (w bench.Work, end func(context.Context) error, err error) {
-	p, err := s.open(ctx, callers)
-	if err != nil {
-		return w, nil, err
-	}
-	if w, err = p.work(ctx, s.appends()); err != nil {
-		err = errors.Join(err, p.close(ctx))
-	}
-	return w, p.close, err
-}
-
-// failover kills the leader under writes and measures for how long none was acknowledged.
-func (r *runner) failover(ctx context.Context, s system) (out outcome, err error) {
-	work, end, err := adding(ctx, s, gapCallers)
+// measureFailover strikes the leader under writes and measures for how long none was acknowledged.
+func measureFailover(ctx context.Context, p place, how fault) (out outcome, err error) {
+	work, err := p.work(ctx, underFailures)
 	if err != nil {
 		return out, err
 	}
-	defer func() { err = errors.Join(err, end(ctx)) }()
 	g := &gaps{}
 	writing, stop := context.WithCancel(ctx)
 	var writers sync.WaitGroup
@@ -78,28 +66,28 @@ func (r *runner) failover(ctx context.Context, s system) (out outcome, err error
 		return out, err
 	}
 	g.begin()
-	killed := time.Now()
-	back, err := s.killLeader(ctx)
+	back, err := p.failLeader(ctx, how)
 	if err != nil {
 		return out, err
 	}
-	for again := false; !again; again, _ = g.since(killed.Add(steadyTime)) {
-		if time.Since(killed) > gapWithin {
-			return out, errors.Join(errors.New("no write was acknowledged after the leader was killed"), back(ctx))
+	struck := time.Now()
+	for again := false; !again; again, _ = g.since(struck.Add(steadyTime)) {
+		if time.Since(struck) > gapWithin {
+			return out, errors.Join(errors.New("no write was acknowledged after the leader failed"), back(ctx))
 		}
 		if err := pause(ctx, lookEvery); err != nil {
 			return out, err
 		}
 	}
 	stop()
-	_, out.gap = g.since(killed)
+	_, out.gap = g.since(struck)
 	return out, back(ctx)
 }
 
 // write goes on whatever happens, as callers do that want their write done.
 func (g *gaps) write(ctx context.Context, work bench.Work, caller int) {
 	for ctx.Err() == nil {
-		try, cancel := context.WithTimeout(ctx, tryTime)
+		try, cancel := context.WithTimeout(ctx, tryTime-time.Duration(caller)*tryStagger)
 		err := work.Do(try, caller)
 		cancel()
 		if err == nil {

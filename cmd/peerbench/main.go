@@ -37,24 +37,39 @@ type settings struct {
 	dir       string
 	keep      bool
 	json      bool
-	ours      string // binaries that are there; "": they are built
-	theirs    string
+	chart     string   // where to draw it; "": nowhere
+	from      []string // saved reports, which take the place of a run
+
+	raftboard, etcd, nats string // binaries that are there; "": they are built
+	etcdAtLeader          bool
 }
 
+const mostCallers = 10_000
+
 func parse() (s settings, err error) {
-	var callers, list, format string
-	flag.IntVar(&s.rounds, "rounds", 5, "how often every workload runs on both sides")
+	var callers, list, against, format string
+	flag.IntVar(&s.rounds, "rounds", 5, "how often every workload runs on every side")
 	flag.DurationVar(&s.duration, "duration", 2*time.Second, "how long one side is measured")
 	flag.DurationVar(&s.warmup, "warmup", time.Second, "before that")
 	flag.StringVar(&callers, "callers", "1,64,256", "callers at the same time; every number is measured")
 	flag.StringVar(&list, "workloads", strings.Join(workloads(), ","), "what is measured")
+	flag.StringVar(&against, "peers", strings.Join(peers(), ","), "what raftboard is compared with; nats-sync syncs every write, and nats does not")
+	flag.IntVar(&s.longRounds, "long-rounds", 1, "--rounds of the workload set-long, which runs with the largest number of callers")
+	flag.DurationVar(&s.longDuration, "long-duration", time.Minute, "--duration of the workload set-long")
 	flag.IntVar(&s.watchers, "watchers", 1000, "of the workloads watch and streams")
 	flag.IntVar(&s.writes, "writes", 50_000, "of the workload restart, before a node is killed and started again")
-	flag.IntVar(&s.connections, "connections", 8, "that callers share, on both sides")
+	flag.IntVar(&s.connections, "connections", 8, "that callers share, on every side")
 	flag.StringVar(&s.dir, "dir", "", "where all data is kept meanwhile (default: for temporary files, if that is a disk)")
 	flag.Float64Var(&s.foreign, "foreign", 0.08, "a round is dropped if others took more than this share of the processors")
-	flag.StringVar(&s.ours, "raftboard", "", "a raftboard binary (default: built from this source)")
-	flag.StringVar(&s.theirs, "etcd", "", "an etcd binary (default: built from the module that go.mod names)")
+	flag.StringVar(&s.raftboard, "raftboard", "", "a raftboard binary (default: built from this source)")
+	flag.StringVar(&s.etcd, "etcd", "", "an etcd binary (default: built from the module that go.mod names)")
+	flag.StringVar(&s.nats, "nats", "", "a nats-server binary (default: built from the module that go.mod names)")
+	flag.BoolVar(&s.etcdAtLeader, "etcd-at-leader", false, "connect etcd's callers to its leader only (default: to all nodes, as its client does)")
+	flag.StringVar(&s.chart, "chart", "", "also draw the ratios into this SVG file")
+	flag.Func("from", "measure nothing, and report these saved outputs of -o json, with commas between; later rows replace earlier ones", func(paths string) error {
+		s.from = append(s.from, strings.Split(paths, ",")...)
+		return nil
+	})
 	flag.BoolVar(&s.keep, "keep", false, "leave data and logs behind")
 	flag.StringVar(&format, "o", "table", "table (Markdown) or json")
 	flag.Func("node-flag", "a flag of serve for the raftboard nodes, as --node-flag=--log-level=warn; may be repeated", func(f string) error {
@@ -65,7 +80,7 @@ func parse() (s settings, err error) {
 	s.json, s.workloads = format == "json", strings.Split(list, ",")
 	for _, text := range strings.Split(callers, ",") {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > 10_000 {
+		if err != nil || n < 1 || n > mostCallers {
 			return s, fmt.Errorf("--callers %q: numbers from 1 to 10000, with commas between", callers)
 		}
 		s.callers = append(s.callers, n)
@@ -75,7 +90,22 @@ func parse() (s settings, err error) {
 			return s, fmt.Errorf("--workloads: %q is none of %s", w, strings.Join(workloads(), ", "))
 		}
 	}
+	s.peers = strings.Split(against, ",")
+	for _, p := range s.peers {
+		if !slices.Contains(peers(), p) {
+			return s, fmt.Errorf("--peers: %q is none of %s", p, strings.Join(peers(), ", "))
+		}
+	}
+	if list != flag.Lookup("workloads").DefValue {
+		for _, w := range s.workloads {
+			if !slices.ContainsFunc(s.plan(), func(r *result) bool { return r.workload == w }) {
+				return s, fmt.Errorf("--workloads: %s is not compared with any of --peers %s", w, against)
+			}
+		}
+	}
 	switch {
+	case s.longRounds < 1 || s.longDuration <= 0:
+		return s, errors.New("--long-rounds and --long-duration must be above zero")
 	case flag.NArg() > 0:
 		return s, fmt.Errorf("unexpected argument %q; --help lists the flags", flag.Arg(0))
 	case format != "table" && format != "json":
@@ -91,10 +121,20 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if s.from != nil {
+		rows, err := loadRows(s.from)
+		if err != nil {
+			return err
+		}
+		return s.report(rows)
+	}
 	if s.dir == "" {
 		if s.dir, err = bench.RealDisk(); err != nil {
 			return err
 		}
+	}
+	if s.dir, err = filepath.Abs(s.dir); err != nil { // the nodes run in other directories
+		return err
 	}
 	home, err := os.MkdirTemp(s.dir, "raftboard-peerbench-")
 	if err != nil {
@@ -108,74 +148,117 @@ func run(ctx context.Context) (err error) {
 		}
 	}()
 	shown := term.IsTerminal(int(os.Stderr.Fd()))
-	r := &runner{o: s.options, progress: func(format string, args ...any) {
+	r := &runner{o: s.options, results: s.plan(), systems: map[string]system{}, progress: func(format string, args ...any) {
 		if shown {
 			fmt.Fprintf(os.Stderr, "\r\x1b[K"+format, args...)
 		}
 	}}
 	err = r.measure(ctx, home, s)
 	r.progress("")
-	return errors.Join(err, r.report(s.json))
-}
-
-// measure starts both sides, lets them take turns, and ends them.
-func (r *runner) measure(ctx context.Context, home string, s settings) error {
-	if err := r.build(ctx, home, &s); err != nil {
-		return err
-	}
-	r.progress("starting three nodes of each")
-	b, err := startBoard(ctx, s.ours, home, r.o.connections, s.nodeFlags)
-	if err != nil {
-		return err
-	}
-	e, err := startEtcd(ctx, s.theirs, home, r.o.connections)
-	if err != nil {
-		return errors.Join(err, b.close())
-	}
-	r.ours, r.theirs = b, e
-	return errors.Join(r.run(ctx), b.close(), e.close())
-}
-
-func (r *runner) report(asJSON bool) error {
 	var rows []row
-	var failed []string
 	for _, one := range r.results {
-		rows = append(rows, one.row())
-		for _, why := range one.failures {
-			failed = append(failed, fmt.Sprintf("%s with %d: %s", one.workload, one.callers, why))
+		if len(one.pairs)+one.dropped+len(one.failures) > 0 { // a run that ends early does not reach all
+			rows = append(rows, one.row())
 		}
 	}
 	if len(rows) == 0 {
-		return nil
+		return err
 	}
+	return errors.Join(err, s.report(rows))
+}
+
+// measure starts the systems that are needed, lets them take turns, and ends them.
+func (r *runner) measure(ctx context.Context, home string, s settings) (err error) {
+	needed := []string{raftboard}
+	for _, one := range r.results {
+		if !slices.Contains(needed, one.peer) {
+			needed = append(needed, one.peer)
+		}
+	}
+	if err := r.build(ctx, home, needed, &s); err != nil {
+		return err
+	}
+	defer func() {
+		for _, one := range r.systems {
+			err = errors.Join(err, one.close())
+		}
+	}()
+	for _, name := range needed {
+		r.progress("starting three nodes of %s", name)
+		started, err := s.start(ctx, name, filepath.Join(home, name))
+		if err != nil {
+			return err
+		}
+		r.systems[name] = started
+	}
+	return r.run(ctx)
+}
+
+func (s settings) start(ctx context.Context, name, home string) (system, error) {
+	if err := os.Mkdir(home, 0o700); err != nil {
+		return nil, err
+	}
+	switch name {
+	case raftboard:
+		return startBoard(ctx, s.raftboard, home, s.connections, s.nodeFlags)
+	case etcdPeer:
+		return startEtcd(ctx, s.etcd, home, s.connections, s.etcdAtLeader)
+	}
+	return startNATS(ctx, s.nats, home, s.connections, name == natsSync)
+}
+
+func (s settings) report(rows []row) error {
 	print := printTable
-	if asJSON {
+	if s.json {
 		print = printJSON
 	}
-	if err := print(os.Stdout, rows); err != nil || len(failed) == 0 {
+	if err := print(os.Stdout, rows); err != nil {
 		return err
+	}
+	if s.chart != "" {
+		image, err := drawChart(rows)
+		if err == nil {
+			err = os.WriteFile(s.chart, image, 0o644)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	var failed []string
+	for _, r := range rows {
+		for _, why := range r.Failures {
+			failed = append(failed, fmt.Sprintf("%s with %d: %s", r.Workload, r.Callers, why))
+		}
+	}
+	if len(failed) == 0 {
+		return nil
 	}
 	return errors.New("rounds that failed have no figures:\n" + strings.Join(failed, "\n"))
 }
 
 // build makes the binaries that were not given: ours of the source that this module stands in, with its
-// own versions of libraries, and theirs of the module that go.mod names.
-func (r *runner) build(ctx context.Context, home string, s *settings) error {
-	if s.ours == "" {
-		r.progress("building raftboard")
-		source, err := goTool(ctx, "list", "-m", "-f", "{{.Dir}}", "raftboard")
-		if err != nil {
-			return err
+// own versions of libraries, and the peers' of the modules that go.mod names.
+func (r *runner) build(ctx context.Context, home string, needed []string, s *settings) (err error) {
+	for _, name := range needed {
+		binary, pkg := &s.nats, "github.com/nats-io/nats-server/v2"
+		switch name {
+		case raftboard:
+			binary, pkg = &s.raftboard, "./cmd/raftboard"
+		case etcdPeer:
+			binary, pkg = &s.etcd, "go.etcd.io/etcd/server/v3"
 		}
-		s.ours = filepath.Join(home, "raftboard.bin")
-		if _, err := goTool(ctx, "build", "-C", source, "-o", s.ours, "./cmd/raftboard"); err != nil {
-			return err
+		if *binary != "" {
+			continue
 		}
-	}
-	if s.theirs == "" {
-		r.progress("building etcd, which takes some minutes the first time")
-		s.theirs = filepath.Join(home, "etcd.bin")
-		if _, err := goTool(ctx, "build", "-o", s.theirs, "go.etcd.io/etcd/server/v3"); err != nil {
+		r.progress("building %s, which takes some minutes the first time", name)
+		source := "."
+		if name == raftboard {
+			if source, err = goTool(ctx, "list", "-m", "-f", "{{.Dir}}", "raftboard"); err != nil {
+				return err
+			}
+		}
+		*binary = filepath.Join(home, name+".bin")
+		if _, err := goTool(ctx, "build", "-C", source, "-o", *binary, pkg); err != nil {
 			return err
 		}
 	}

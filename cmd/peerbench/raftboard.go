@@ -3,8 +3,7 @@ package main
 import (
 	"context"
 	"net/http"
-	"os"
-	"path/filepath"
+	"syscall"
 
 	"raftboard/cmd/raftboard/bench"
 	"raftboard/deploy/localcluster"
@@ -22,12 +21,11 @@ type board struct {
 }
 
 func startBoard(ctx context.Context, binary, home string, connections int, flags []string) (*board, error) {
-	dir := filepath.Join(home, "raftboard")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return nil, err
-	}
-	c, err := localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: dir, Nodes: 3, As: principal, Flags: flags, HTTP: true,
+	c, err := localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: home, Nodes: 3, As: principal, Flags: flags, HTTP: true,
 		Say: func(string, string) {}})
+	if err == nil {
+		err = c.AwaitLevel(ctx)
+	}
 	if err != nil {
 		c.Close()
 		return nil, err
@@ -44,18 +42,6 @@ func (b *board) pids() (out []int) {
 	return out
 }
 
-func (b *board) appends() string { return "append" }
-
-func (b *board) killLeader(ctx context.Context) (func(context.Context) error, error) {
-	victim, err := b.cluster.KillLeader(ctx)
-	return func(ctx context.Context) error {
-		if err := b.cluster.Restart(victim); err != nil {
-			return err
-		}
-		return b.cluster.AwaitBack(ctx, victim)
-	}, err
-}
-
 func (b *board) close() error {
 	b.cluster.Close()
 	return nil
@@ -68,11 +54,12 @@ func (b *board) open(ctx context.Context, callers int) (place, error) {
 	}
 	own, err := bench.OpenBoard(ctx, bench.Target{Endpoints: b.cluster.Endpoints(0), As: principal, Connections: b.connections,
 		Callers: callers, Size: valueSize})
-	return boardPlace{own, leader, newHTTPClient(callers), callers}, err
+	return boardPlace{own, b.cluster, leader, newHTTPClient(callers), callers}, err
 }
 
 type boardPlace struct {
 	*bench.Board
+	cluster *localcluster.Cluster
 	leader  *localcluster.Node
 	http    *http.Client
 	callers int
@@ -80,6 +67,8 @@ type boardPlace struct {
 
 func (p boardPlace) work(ctx context.Context, name string) (bench.Work, error) {
 	switch name {
+	case underFailures:
+		return p.Work(ctx, appends)
 	case setOverHTTP:
 		return p.httpSets(valueSize), nil
 	case setOverMCP:
@@ -91,4 +80,30 @@ func (p boardPlace) feed() bench.Feed { return p.Feed() }
 func (p boardPlace) close(ctx context.Context) error {
 	p.http.CloseIdleConnections()
 	return p.Close(ctx)
+}
+
+func (p boardPlace) failLeader(ctx context.Context, how fault) (func(context.Context) error, error) {
+	strike, revive := p.cluster.KillLeader, p.cluster.Restart
+	if how == stopped {
+		strike, revive = p.stopLeader, func(n *localcluster.Node) error { return n.Signal(syscall.SIGCONT) }
+	}
+	victim, err := strike(ctx)
+	return func(ctx context.Context) error {
+		if err := revive(victim); err != nil {
+			return err
+		}
+		// The node is asked itself, as those of the peers are. The others may notice it later.
+		return await(ctx, victim.Name+" did not come back", func(ctx context.Context) error {
+			_, err := probe(ctx, victim.Admin, "/readyz")
+			return err
+		})
+	}, err
+}
+
+func (p boardPlace) stopLeader(ctx context.Context) (*localcluster.Node, error) {
+	victim, err := p.cluster.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return victim, victim.Signal(syscall.SIGSTOP)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 )
@@ -24,13 +25,19 @@ type row struct {
 	RaftboardGap float64  `json:"raftboard_gap_ms,omitempty"` // of failover and restart, of which the ratio is
 	PeerGap      float64  `json:"peer_gap_ms,omitempty"`
 	OverWrite    float64  `json:"p99_over_write,omitempty"` // of watch: our deliveries' p99 to our writes'
-	Baseline     string   `json:"baseline,omitempty"`       // what stands in etcd's place
+	Baseline     string   `json:"baseline,omitempty"`       // what stands in a peer's place
 	PeakMiB      float64  `json:"peak_mib,omitempty"`       // of streams
 	FirstMiB     float64  `json:"first_mib,omitempty"`
 	Rounds       int      `json:"rounds"`
 	Dropped      int      `json:"dropped"` // rounds in which other processes took the processor
 	Failures     []string `json:"failures,omitempty"`
+	Peer         string   `json:"peer"`
+	Seconds      float64  `json:"seconds,omitempty"` // of the measured window
+	Writes       int      `json:"writes,omitempty"`  // before a restart
 }
+
+// timed tells whether the ratio is one of times, where less is better.
+func (r row) timed() bool { return r.PeerGap > 0 }
 
 func median(values []float64) float64 {
 	if len(values) == 0 {
@@ -45,7 +52,7 @@ func median(values []float64) float64 {
 }
 
 func (r *result) row() row {
-	out := row{Workload: r.workload, Callers: r.callers, Rounds: len(r.pairs), Dropped: r.dropped, Failures: r.failures, Baseline: baseline(r.workload)}
+	out := row{Workload: r.name(), Peer: r.peer, Callers: r.callers, Rounds: len(r.pairs), Dropped: r.dropped, Failures: r.failures, Baseline: baseline(r.workload)}
 	if len(r.pairs) == 0 {
 		return out
 	}
@@ -61,13 +68,15 @@ func (r *result) row() row {
 		return func(p pair) float64 { return p[side].sample.Millis(percent) }
 	}
 	switch r.workload {
-	case failover, restart:
+	case failover, failoverStopped, restart:
+		out.Writes = r.pairs[0][0].filled
 		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].gap.Seconds() * 1000 } }
 		out.RaftboardGap, out.PeerGap = of(speed(0)), of(speed(1))
 	case streams:
 		speed = func(side int) func(pair) float64 { return func(p pair) float64 { return p[side].mib } }
 		out.PeakMiB, out.FirstMiB = of(speed(0)), of(speed(1))
 	default:
+		out.Seconds = of(func(p pair) float64 { return p[0].sample.Seconds })
 		out.RaftboardOps, out.PeerOps = of(speed(0)), of(speed(1))
 		out.RaftboardP50, out.PeerP50 = of(delay(0, 50)), of(delay(1, 50))
 		out.P50Ratio = of(func(p pair) float64 { return delay(0, 50)(p) / delay(1, 50)(p) })
@@ -80,12 +89,20 @@ func (r *result) row() row {
 	for _, p := range r.pairs {
 		ratios = append(ratios, speed(0)(p)/speed(1)(p))
 	}
-	out.RatioMedian = hundredths(median(ratios))
-	out.RatioMin, out.RatioMax = hundredths(slices.Min(ratios)), hundredths(slices.Max(ratios))
+	out.RatioMedian = roundRatio(median(ratios))
+	out.RatioMin, out.RatioMax = roundRatio(slices.Min(ratios)), roundRatio(slices.Max(ratios))
 	return out
 }
 
 func hundredths(x float64) float64 { return float64(int64(x*100+0.5)) / 100 }
+
+// roundRatio keeps more digits of a small ratio, so that its inverse still means something.
+func roundRatio(x float64) float64 {
+	if x < 0.1 {
+		return math.Round(x*10_000) / 10_000
+	}
+	return hundredths(x)
+}
 
 func printJSON(w io.Writer, rows []row) error {
 	enc := json.NewEncoder(w)
@@ -96,7 +113,7 @@ func printJSON(w io.Writer, rows []row) error {
 // printTable writes Markdown. What is better is above 1 for a speed and below 1 for a time.
 func printTable(w io.Writer, rows []row) error {
 	var b strings.Builder
-	b.WriteString("| work | callers | to etcd | from–to | p50 to etcd | raftboard | etcd | rounds |\n|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| work | callers | peer | ratio | from–to | p50 ratio | raftboard | the peer | rounds |\n|---|---|---|---|---|---|---|---|---|\n")
 	for _, r := range rows {
 		rounds := fmt.Sprint(r.Rounds)
 		if r.Dropped > 0 {
@@ -108,10 +125,10 @@ func printTable(w io.Writer, rows []row) error {
 		ratio, spread, half, ours, theirs := "–", "–", "–", "–", "–"
 		if r.Rounds > 0 {
 			ratio, spread = fmt.Sprintf("%.2f ×", r.RatioMedian), fmt.Sprintf("%.2f–%.2f", r.RatioMin, r.RatioMax)
-			switch r.Workload {
-			case failover, restart:
+			switch {
+			case r.timed():
 				ours, theirs = fmt.Sprintf("%.0f ms", r.RaftboardGap), fmt.Sprintf("%.0f ms", r.PeerGap)
-			case streams:
+			case r.Workload == streams:
 				ours, theirs = fmt.Sprintf("at most %.0f MiB", r.PeakMiB), fmt.Sprintf("%.0f MiB", r.FirstMiB)
 			default:
 				half = fmt.Sprintf("%.2f ×", r.P50Ratio)
@@ -119,10 +136,11 @@ func printTable(w io.Writer, rows []row) error {
 				theirs = fmt.Sprintf("%.0f/s, p50 %.1f ms", r.PeerOps, r.PeerP50)
 			}
 		}
+		peer := r.Peer
 		if r.Baseline != "" {
-			theirs = "not etcd but raftboard's " + r.Baseline + ": " + theirs
+			peer += "'s " + r.Baseline
 		}
-		fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s |\n", r.Workload, r.Callers, ratio, spread, half, ours, theirs, rounds)
+		fmt.Fprintf(&b, "| %s | %d | %s | %s | %s | %s | %s | %s | %s |\n", r.Workload, r.Callers, peer, ratio, spread, half, ours, theirs, rounds)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

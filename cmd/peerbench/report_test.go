@@ -2,7 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/xml"
 	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,7 +34,7 @@ func took(t *testing.T, d time.Duration) outcome {
 func TestARatioIsTakenWithinARound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ms := time.Millisecond
-		r := &result{workload: "set", callers: 1, dropped: 1, pairs: []pair{
+		r := &result{contest: contest{workload: set}, callers: 1, dropped: 1, pairs: []pair{
 			{took(t, 10*ms), took(t, 20*ms)}, {took(t, 50*ms), took(t, 100*ms)}, {took(t, 10*ms), took(t, 40*ms)},
 		}}
 		got := r.row()
@@ -58,5 +64,50 @@ func TestARoundIsDisturbedByWhatOthersTake(t *testing.T) {
 	end.mine = 13 * time.Second
 	if !start.disturbed(end, 0.08) {
 		t.Error("others took 10 % of two processors")
+	}
+}
+
+func TestEarlierRowsKeepTheirNamesAndComeFirst(t *testing.T) {
+	var names []string
+	for _, r := range (options{workloads: workloads(), peers: peers(), callers: []int{64}}).plan() {
+		if slices.Contains(names, r.name()) {
+			t.Errorf("two rows are named %s", r.name())
+		}
+		names = append(names, r.name())
+	}
+	const first = "set set-vs-put append claim-complete get watch failover restart http-set http-vs-grpc mcp-vs-grpc streams "
+	if got := strings.Join(names, " "); !strings.HasPrefix(got, first) {
+		t.Error(got)
+	}
+}
+
+func TestPeersOfOneWorkShareRaftboardsTurn(t *testing.T) {
+	all := heats(options{workloads: []string{set, setVsPut, setLong}, peers: peers(), callers: []int{1, 64}}.plan())
+	if len(all) != 3 || len(all[0]) != 4 || len(all[1]) != 4 || len(all[2]) != 3 {
+		t.Errorf("%v, want four rows for each number of callers, and three long ones", all)
+	}
+}
+
+func TestTheChartShowsALowRateAndALongTimeAsLosses(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "saved.json")
+	err := os.WriteFile(path, []byte(`[
+		{"workload":"set-vs-nats","rounds":1,"ratio_median":0.5,"ratio_min":0.5,"ratio_max":0.5},
+		{"workload":"restart","rounds":1,"ratio_median":4,"ratio_min":4,"ratio_max":4,"peer_gap_ms":1},
+		{"workload":"failover","rounds":1,"ratio_median":0.5,"ratio_min":0.5,"ratio_max":0.5,"peer_gap_ms":1},
+		{"workload":"get","dropped":1}]`), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, err := loadRows([]string{path, path})
+	if err != nil {
+		t.Fatal(err)
+	}
+	image, err := drawChart(rows)
+	if err == nil {
+		err = xml.Unmarshal(image, new(struct{}))
+	}
+	got := strings.Join(regexp.MustCompile(`"ahead"|"behind"|[\d.]+ ×|no round|NaN|Inf`).FindAllString(string(image), -1), " ")
+	if want := `no round "ahead" 2.00 × "behind" 0.25 × "behind" 0.50 ×`; err != nil || got != want {
+		t.Errorf("got %s (%v), want %s", got, err, want)
 	}
 }

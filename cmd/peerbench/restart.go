@@ -11,12 +11,11 @@ const fillCallers = 128 // who make the writes that a node has to have again
 
 // restart measures how long a node that was killed takes from its start until it takes part again, with
 // what so many writes left. It led before, so the others have elected when it comes back.
-func (r *runner) restart(ctx context.Context, s system) (out outcome, err error) {
-	work, end, err := adding(ctx, s, fillCallers)
+func (r *runner) restart(ctx context.Context, p place) (out outcome, err error) {
+	work, err := p.work(ctx, underFailures)
 	if err != nil {
 		return out, err
 	}
-	defer func() { err = errors.Join(err, end(ctx)) }()
 	var all sync.WaitGroup
 	failed := make([]error, fillCallers)
 	for i := range fillCallers {
@@ -30,7 +29,7 @@ func (r *runner) restart(ctx context.Context, s system) (out outcome, err error)
 	if err := errors.Join(failed...); err != nil {
 		return out, err
 	}
-	back, err := s.killLeader(ctx)
+	back, err := p.failLeader(ctx, killed)
 	if err != nil {
 		return out, err
 	}
@@ -39,6 +38,6 @@ func (r *runner) restart(ctx context.Context, s system) (out outcome, err error)
 	}
 	began := time.Now()
 	err = back(ctx)
-	out.gap = time.Since(began)
+	out.gap, out.filled = time.Since(began), r.o.writes
 	return out, err
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,35 +14,38 @@ import (
 
 // options of a run.
 type options struct {
-	rounds      int
-	callers     []int
-	workloads   []string
-	watchers    int
-	writes      int // before a restart
-	connections int
-	warmup      time.Duration
-	duration    time.Duration
-	foreign     float64 // how much of the processors others may take while one side is measured
+	rounds       int
+	callers      []int
+	workloads    []string
+	peers        []string
+	watchers     int
+	writes       int // before a restart
+	connections  int
+	warmup       time.Duration
+	duration     time.Duration
+	longRounds   int // of set-long
+	longDuration time.Duration
+	foreign      float64 // how much of the processors others may take while one side is measured
 }
 
-// runner lets both sides do the same work in turn.
+// runner lets the systems do the same work in turn.
 type runner struct {
-	o            options
-	ours, theirs system
-	progress     func(format string, args ...any)
-	results      []*result // in the order in which they were first measured
+	o        options
+	systems  map[string]system // by name
+	progress func(format string, args ...any)
+	results  []*result // in the order of the report
 }
 
 // result is one line of the report, which grows by a pair in each round.
 type result struct {
-	workload string
+	contest
 	callers  int
 	pairs    []pair
 	dropped  int      // rounds in which others took the processor
 	failures []string // rounds that had errors
 }
 
-// pair is one round: ours and theirs, right after each other.
+// pair is one round: ours and theirs.
 type pair [2]outcome
 
 // outcome is what one side did.
@@ -51,118 +53,188 @@ type outcome struct {
 	sample *bench.Sample
 	writes *bench.Sample // of a fan-out: the writes behind its events
 	gap    time.Duration // of a failover, or a restart
+	filled int           // writes before a restart
 	mib    float64       // of event streams
 }
 
-func (r *runner) result(workload string, callers int) *result {
-	i := slices.IndexFunc(r.results, func(one *result) bool { return one.workload == workload && one.callers == callers })
-	if i >= 0 {
-		return r.results[i]
+// plan lists the lines of the report that the options choose.
+func (o options) plan() (results []*result) {
+	for _, c := range contests() {
+		if slices.Contains(o.workloads, c.workload) && (c.peer == raftboard || slices.Contains(o.peers, c.peer)) {
+			for _, callers := range o.callersOf(c.workload) {
+				results = append(results, &result{contest: c, callers: callers})
+			}
+		}
 	}
-	r.results = append(r.results, &result{workload: workload, callers: callers})
-	return r.results[len(r.results)-1]
+	return results
 }
 
-// run goes through all workloads once a round.
-func (r *runner) run(ctx context.Context) error {
-	for round := range r.o.rounds {
-		for _, c := range contests() {
-			for _, callers := range r.o.callers {
-				if !slices.Contains(r.o.workloads, c.workload) {
-					continue
-				}
-				err := r.turns(ctx, round, r.result(c.workload, callers), func(s system) (outcome, error) {
-					name := c.theirs
-					if s == r.ours {
-						name = c.ours
-					}
-					return r.load(ctx, s, name, callers)
-				})
-				if err != nil {
-					return err
-				}
-			}
-		}
-		for _, one := range []struct {
-			workload string
-			callers  int
-			measure  func(context.Context, system) (outcome, error)
-		}{{watch, r.o.watchers, r.fanout}, {failover, gapCallers, r.failover}, {restart, fillCallers, r.restart}} {
-			if !slices.Contains(r.o.workloads, one.workload) {
-				continue
-			}
-			err := r.turns(ctx, round, r.result(one.workload, one.callers), func(s system) (outcome, error) { return one.measure(ctx, s) })
-			if err != nil {
-				return err
-			}
-		}
-		if err := r.faces(ctx, round); err != nil {
-			return err
+func (o options) callersOf(workload string) []int {
+	switch workload {
+	case watch, streams:
+		return []int{o.watchers}
+	case failover, failoverStopped:
+		return []int{gapCallers}
+	case restart:
+		return []int{fillCallers}
+	case httpVsGRPC, mcpVsGRPC:
+		return []int{1}
+	case setLong:
+		return []int{slices.Max(o.callers)}
+	}
+	return o.callers
+}
+
+// heat is the results that share one measurement of raftboard in each round.
+type heat []*result
+
+func heats(results []*result) (all []heat) {
+	for _, one := range results {
+		if i := slices.IndexFunc(all, func(h heat) bool { return h[0].ours == one.ours && h[0].callers == one.callers }); i >= 0 {
+			all[i] = append(all[i], one)
+		} else {
+			all = append(all, heat{one})
 		}
 	}
-	return nil
+	return all
+}
+
+// run goes through the short workloads once a round. The long ones come last, so that what they leave
+// in logs and files does not weigh on the others.
+func (r *runner) run(ctx context.Context) error {
+	all := heats(r.results)
+	for round := range r.o.rounds {
+		for _, h := range all {
+			if h[0].workload != streams && h[0].workload != setLong {
+				r.turns(ctx, round, h)
+			}
+		}
+	}
+	for _, h := range all {
+		switch h[0].workload {
+		case streams: // once, since other processes do not disturb memory
+			r.progress("%d event streams for a minute", r.o.watchers)
+			if m, err := r.streams(ctx); ctx.Err() == nil {
+				h[0].record(pair{{mib: m.peak}, {mib: m.first}}, err, nil)
+			}
+		case setLong:
+			for round := range r.o.longRounds {
+				r.turns(ctx, round, h)
+			}
+		}
+	}
+	return ctx.Err()
 }
 
 // errDisturbed is a measurement during which other processes worked.
 var errDisturbed = errors.New("other processes took the processor")
 
-// turns measures both sides, in another order in each round, and keeps the pair if both are sound.
-func (r *runner) turns(ctx context.Context, round int, to *result, measure func(system) (outcome, error)) error {
-	r.progress("round %d of %d: %s with %d", round+1, r.o.rounds, to.workload, to.callers)
-	var p pair
-	sides := [2]system{r.ours, r.theirs}
-	for turn := range sides {
-		side := (turn + round) % len(sides)
-		before := r.spent()
-		var err error
-		p[side], err = measure(sides[side])
+// turns measures one round of a heat. raftboard's turn is in the middle, as near as it can be to each
+// of the others, and every other round goes backwards.
+func (r *runner) turns(ctx context.Context, round int, h heat) {
+	type turn struct {
+		system, work string
+		outcome
+		err error
+	}
+	ours := &turn{system: raftboard, work: h[0].ours}
+	var theirs []*turn
+	for _, one := range h {
+		theirs = append(theirs, &turn{system: one.peer, work: one.theirs})
+	}
+	order := slices.Insert(slices.Clone(theirs), len(theirs)/2, ours)
+	if round%2 == 1 {
+		slices.Reverse(order)
+	}
+	for _, t := range order {
+		r.progress("round %d: %s with %d on %s", round+1, t.work, h[0].callers, t.system)
+		t.outcome, t.err = r.undisturbed(ctx, r.systems[t.system], t.work, h[0].callers)
 		if ctx.Err() != nil {
-			return ctx.Err()
+			return
 		}
-		if err == nil && before.disturbed(r.spent(), r.o.foreign) {
-			err = errDisturbed
-		}
-		switch {
-		case errors.Is(err, errDisturbed):
-			to.dropped++
-			return nil
-		case err != nil:
-			to.failures = append(to.failures, fmt.Sprintf("%s: %v", [2]string{"raftboard", cmp.Or(baseline(to.workload), "etcd")}[side], err))
-			return nil
+		if ours.err != nil {
+			break // there is nothing to compare the rest with
 		}
 	}
-	to.pairs = append(to.pairs, p)
+	for i, one := range h {
+		one.record(pair{ours.outcome, theirs[i].outcome}, ours.err, theirs[i].err)
+	}
+}
+
+// record keeps a pair if both its sides are sound.
+func (r *result) record(p pair, ours, theirs error) {
+	switch {
+	case ours != nil && !errors.Is(ours, errDisturbed):
+		r.failures = append(r.failures, fmt.Sprintf("%s: %v", raftboard, ours))
+	case theirs != nil && !errors.Is(theirs, errDisturbed):
+		r.failures = append(r.failures, fmt.Sprintf("%s: %v", r.peer, theirs))
+	case ours != nil || theirs != nil:
+		r.dropped++
+	default:
+		r.pairs = append(r.pairs, p)
+	}
+}
+
+// undisturbed takes one turn, and returns errDisturbed if it did not have the machine to itself.
+func (r *runner) undisturbed(ctx context.Context, s system, work string, callers int) (outcome, error) {
+	if err := await(ctx, "the nodes did not become idle", r.idle); err != nil {
+		return outcome{}, err
+	}
+	before := r.spent()
+	out, err := r.take(ctx, s, work, callers)
+	if err == nil && before.disturbed(r.spent(), r.o.foreign) {
+		err = errDisturbed
+	}
+	return out, err
+}
+
+// idle fails while nodes still clear up after the last turn, which the next system would pay for.
+func (r *runner) idle(ctx context.Context) error {
+	const window = 150 * time.Millisecond
+	before := r.spent()
+	if err := pause(ctx, window); err != nil {
+		return err
+	}
+	if used := r.spent().mine - before.mine; used > window/5 {
+		return fmt.Errorf("they used %v of CPU time in %v", used, window)
+	}
 	return nil
 }
 
-func (r *runner) load(ctx context.Context, s system, name string, callers int) (out outcome, err error) {
+// take measures one work at a new place.
+func (r *runner) take(ctx context.Context, s system, name string, callers int) (out outcome, err error) {
+	if name == watch {
+		callers = 1 // the writer
+	}
 	p, err := s.open(ctx, callers)
 	if err != nil {
 		return out, err
 	}
 	defer func() { err = errors.Join(err, p.close(ctx)) }()
+	l := bench.Load{Callers: callers, Warmup: r.o.warmup, Duration: r.o.duration, Kind: bench.Kind}
+	switch name {
+	case failover:
+		return measureFailover(ctx, p, killed)
+	case failoverStopped:
+		return measureFailover(ctx, p, stopped)
+	case restart:
+		return r.restart(ctx, p)
+	case watch:
+		if out.writes, out.sample, err = l.Fanout(ctx, r.o.watchers, p.(watchable).feed()); err != nil {
+			return out, err
+		}
+		return out, errors.Join(out.writes.Failed(), out.sample.Failed())
+	case setLong:
+		name, l.Duration = set, r.o.longDuration
+	}
 	work, err := p.work(ctx, name)
 	if err != nil {
 		return out, err
 	}
-	l := bench.Load{Callers: callers, Warmup: r.o.warmup, Duration: r.o.duration, Kind: bench.Kind}
 	if out.sample, err = l.Run(ctx, work); err != nil {
 		return out, err
 	}
 	return out, out.sample.Failed()
-}
-
-func (r *runner) fanout(ctx context.Context, s system) (out outcome, err error) {
-	p, err := s.open(ctx, 1)
-	if err != nil {
-		return out, err
-	}
-	defer func() { err = errors.Join(err, p.close(ctx)) }()
-	l := bench.Load{Warmup: r.o.warmup, Duration: r.o.duration, Kind: bench.Kind}
-	if out.writes, out.sample, err = l.Fanout(ctx, r.o.watchers, p.feed()); err != nil {
-		return out, err
-	}
-	return out, errors.Join(out.writes.Failed(), out.sample.Failed())
 }
 
 // spent is what the processors did so far, and our part of it.
@@ -185,7 +257,11 @@ func (r *runner) spent() spent {
 	}
 	s.processors = strings.Count(string(text), "\ncpu")
 	s.busy = time.Duration(user+nice+system+stolen) * bench.Tick
-	s.mine, err = bench.TreeTime(slices.Concat(r.ours.pids(), r.theirs.pids()))
+	var pids []int
+	for _, one := range r.systems {
+		pids = append(pids, one.pids()...)
+	}
+	s.mine, err = bench.TreeTime(pids)
 	s.known = err == nil
 	return s
 }

@@ -27,7 +27,7 @@ type streamMemory struct{ first, peak float64 }
 // streams opens event streams at one node and writes for a minute. Every tenth stream asks for values
 // and is never read. Each of the others must get every event.
 func (r *runner) streams(ctx context.Context) (m streamMemory, err error) {
-	opened, err := r.ours.open(ctx, 1)
+	opened, err := r.systems[raftboard].open(ctx, 1)
 	if err != nil {
 		return m, err
 	}

@@ -1,0 +1,180 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"raftboard/cmd/raftboard/bench"
+)
+
+// natsPlace is a bucket or a work queue of its own. Either is one stream, with three replicas on files.
+type natsPlace struct {
+	cluster *natsCluster
+	name    string
+	callers int
+	value   []byte
+	admin   jetstream.JetStream
+	stream  string // its name, once work has made it
+	clients []jetstream.JetStream
+	stops   []func() // of what pulls messages
+}
+
+func (c *natsCluster) open(_ context.Context, callers int) (place, error) {
+	c.places++
+	admin, err := c.dial(c.nodes[0])
+	return &natsPlace{cluster: c, name: fmt.Sprint("p", c.places), callers: callers, value: bytes.Repeat([]byte("x"), valueSize), admin: admin}, err
+}
+
+// dial connects to one server. The client turns to the others if it loses that one.
+func (c *natsCluster) dial(first *natsNode) (jetstream.JetStream, error) {
+	addrs := []string{first.client}
+	for _, n := range c.nodes {
+		if n != first {
+			addrs = append(addrs, n.client)
+		}
+	}
+	conn, err := nats.Connect(strings.Join(addrs, ","), nats.DontRandomize())
+	if err != nil {
+		return nil, err
+	}
+	return jetstream.New(conn)
+}
+
+// connect spreads the callers' connections over some servers.
+func (p *natsPlace) connect(nodes ...*natsNode) error {
+	for i := range max(p.cluster.connections, len(nodes)) {
+		c, err := p.cluster.dial(nodes[i%len(nodes)])
+		if err != nil {
+			return err
+		}
+		p.clients = append(p.clients, c)
+	}
+	return nil
+}
+
+func (p *natsPlace) close(ctx context.Context) error {
+	defer p.admin.Conn().Close()
+	for _, stop := range p.stops {
+		stop()
+	}
+	for _, c := range p.clients {
+		c.Conn().Close()
+	}
+	if p.stream == "" {
+		return nil
+	}
+	return await(ctx, "the stream was not deleted", func(ctx context.Context) error {
+		if err := p.admin.DeleteStream(ctx, p.stream); !errors.Is(err, jetstream.ErrStreamNotFound) {
+			return err
+		}
+		return nil
+	})
+}
+
+// leader waits until the stream has a leader and all servers are up to date.
+func (p *natsPlace) leader(ctx context.Context) (leader *natsNode, err error) {
+	err = await(ctx, "the stream was not ready", func(ctx context.Context) error {
+		s, err := p.admin.Stream(ctx, p.stream)
+		if err != nil {
+			return err
+		}
+		for _, n := range p.cluster.nodes {
+			if group := s.CachedInfo().Cluster; group != nil && group.Leader == n.name {
+				leader = n
+				return p.cluster.healthy(ctx)
+			}
+		}
+		return errNoLeader
+	})
+	return leader, err
+}
+
+func (p *natsPlace) failLeader(ctx context.Context, how fault) (func(context.Context) error, error) {
+	victim, err := p.leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return victim.fail(how, p.cluster.healthy)
+}
+
+func (p *natsPlace) work(ctx context.Context, name string) (bench.Work, error) {
+	switch name {
+	case set:
+		return p.updates(ctx)
+	case underFailures:
+		return p.puts(ctx)
+	case queue:
+		return p.queue(ctx)
+	case completeAndClaim:
+		return p.prefetchedQueue(ctx)
+	}
+	return bench.Work{}, fmt.Errorf("NATS has no work %q", name)
+}
+
+// makeBucket returns a handle for each connection. They go to the leader, which saves a hop, or else to all servers.
+func (p *natsPlace) makeBucket(ctx context.Context, atLeader bool) ([]jetstream.KeyValue, error) {
+	p.stream = "KV_" + p.name
+	err := await(ctx, "the bucket was not made", func(ctx context.Context) error { // a young cluster may not know all its servers yet
+		_, err := p.admin.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: p.name, History: jetstream.KeyValueMaxHistory,
+			Storage: jetstream.FileStorage, Replicas: len(p.cluster.nodes)})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	leader, err := p.leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes := p.cluster.nodes
+	if atLeader {
+		nodes = []*natsNode{leader}
+	}
+	if err := p.connect(nodes...); err != nil {
+		return nil, err
+	}
+	buckets := make([]jetstream.KeyValue, len(p.clients))
+	for i, c := range p.clients {
+		if buckets[i], err = c.KeyValue(ctx, p.name); err != nil {
+			return nil, err
+		}
+	}
+	return buckets, nil
+}
+
+func (p *natsPlace) updates(ctx context.Context) (bench.Work, error) {
+	buckets, err := p.makeBucket(ctx, true)
+	all := owners("", p.callers)
+	return bench.Work{Do: func(ctx context.Context, caller int) error {
+		o := &all[caller]
+		n := o.turn()
+		for {
+			revision, err := buckets[caller%len(buckets)].Update(ctx, o.keys[n], p.value, uint64(o.revisions[n]))
+			if err == nil {
+				o.revisions[n] = int64(revision)
+				return nil
+			}
+			// This code says that a write to the key is in flight, which can be the caller's own, already acknowledged.
+			if refused, ok := errors.AsType[*jetstream.APIError](err); !ok || refused.ErrorCode != jetstream.JSErrCodeStreamWrongLastSequenceConstant {
+				return err
+			}
+		}
+	}}, err
+}
+
+// puts uses all servers, because a client takes minutes to leave a silent one. The gap is then the cluster's, not the client's.
+func (p *natsPlace) puts(ctx context.Context) (bench.Work, error) {
+	buckets, err := p.makeBucket(ctx, false)
+	all := owners("", p.callers)
+	return bench.Work{Do: func(ctx context.Context, caller int) error {
+		o := &all[caller]
+		_, err := buckets[caller%len(buckets)].Put(ctx, o.keys[o.turn()], p.value)
+		return err
+	}}, err
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const (
+	startWithin = 30 * time.Second
+	lookEvery   = 50 * time.Millisecond
+)
+
+// process is a node of a peer. Its output goes to NAME.log in home.
+type process struct {
+	name, home string
+	command    []string
+
+	cmd   *exec.Cmd
+	ended chan struct{}
+}
+
+func (p *process) start() error {
+	log, err := os.OpenFile(filepath.Join(p.home, p.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }() // the child has its own copy
+	cmd := exec.Command(p.command[0], p.command[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = p.home, log, log
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // nothing that would configure it
+	// raftboard's nodes inherit the settings of Go's runtime, so the peers must too.
+	for _, name := range []string{"GOGC", "GOMEMLIMIT", "GOMAXPROCS", "GODEBUG"} {
+		if value, ok := os.LookupEnv(name); ok {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	p.cmd, p.ended = cmd, make(chan struct{})
+	go func() { // ends with the child, which kill ends at the latest
+		defer close(p.ended)
+		_ = cmd.Wait() // it is killed
+	}()
+	return nil
+}
+
+func (p *process) alive() bool {
+	if p.cmd == nil {
+		return false
+	}
+	select {
+	case <-p.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+func (p *process) kill() {
+	if p.alive() && p.cmd.Process.Kill() == nil {
+		<-p.ended
+	}
+}
+
+// fail kills or stops the process. back lets it run again, and waits until takesPart succeeds.
+func (p *process) fail(how fault, takesPart func(context.Context) error) (back func(context.Context) error, err error) {
+	revive := p.start
+	if how == stopped {
+		revive = func() error { return p.cmd.Process.Signal(syscall.SIGCONT) }
+		err = p.cmd.Process.Signal(syscall.SIGSTOP)
+	} else {
+		p.kill()
+	}
+	return func(ctx context.Context) error {
+		if err := revive(); err != nil {
+			return err
+		}
+		return await(ctx, p.name+" did not come back", takesPart)
+	}, err
+}
+
+// await repeats try until it succeeds.
+func await(ctx context.Context, otherwise string, try func(context.Context) error) error {
+	for deadline := time.Now().Add(startWithin); ; {
+		err := try(ctx)
+		if err == nil {
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("%s within %v (--keep keeps the logs): %w", otherwise, startWithin, err)
+		}
+		if err := pause(ctx, lookEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// probe reads a page of a node's monitoring port.
+func probe(ctx context.Context, addr, path string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return bodyOf(send(ctx, http.DefaultClient, http.MethodGet, "http://"+addr+path, ""))
+}
