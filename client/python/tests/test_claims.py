@@ -227,3 +227,30 @@ def test_stopping_a_worker_finishes_its_item_and_cancelling_gives_it_back(option
         assert (await anext(watch)).kind == ("release" if cancel else "complete")
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("lossy", [False, True])
+def test_a_worker_takes_one_commit_for_each_item_and_claims_none_once_stopped(board, relay, lossy):
+    board.post_all(Item(f"claims/{n}", n) for n in range(4))
+    stop = threading.Event()
+    if lossy:
+        relay.lose_first_answers()
+    summary = relay.board.work("claims/*", lambda lease: lease.input == 2 and stop.set(), stop=stop)
+    assert summary == raftboard.WorkSummary(done=3)
+    claims, completions = (
+        [event.rev for event in board.watch("claims/*", kinds=[kind], after_rev=0, timeout=0)]
+        for kind in ("claim", "complete")
+    )
+    assert len(claims) == 3
+    assert claims[1:] == completions[:-1]
+
+
+def test_a_stopped_worker_gives_back_what_its_unanswered_completion_claimed(board, connect, relay):
+    board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"])])
+    watch, stop = board.watch("claims/b", kinds=["release"]), threading.Event()
+    relay.on_answer = lambda request: b"/complete" not in request or stop.set()
+    connect(url=relay.url, timeout=0.5).work("claims/*", lambda lease: 2, stop=stop)
+    relay.on_answer = lambda request: True
+    next(watch)
+    assert record(board)["state"] == "done"
+    assert record(board, "claims/b")["attempts"] == 0

@@ -20,15 +20,16 @@ func claimRoutes() group {
 			handler: handle(listClaims), answer: "rev:int claims:[Claim] has_more?:bool next?"},
 		{method: "POST", path: one + "/heartbeat", id: "renewClaim", summary: "Renew a lease",
 			handler: handle(renewClaim), answer: "Result"},
-		{method: "POST", path: one + "/complete", id: "completeClaim", summary: "Store a result and mark the item as done",
-			handler: handle(completeClaim), answer: "Result"},
+		{method: "POST", path: one + "/complete", id: "completeClaim", summary: "Store a result and mark the item as done, and optionally claim the next",
+			handler: handle(completeClaim), answer: "...Result claim?:NextClaim"},
 		{method: "POST", path: one + "/fail", id: "failClaim", summary: "Give an item back with a reason, or park it",
 			handler: handle(failClaim), answer: "Result"},
 		{method: "POST", path: one + "/release", id: "releaseClaim", summary: "Give a lease back",
 			handler: handle(releaseClaim), answer: "Result"},
 	}, shapes: map[string]string{
-		"Grant": "...Result loop lease attempt:int input?:any input_gone?:bool",
-		"Claim": "...Lease lease?",
+		"Grant":     "...Result loop lease attempt:int input?:any input_gone?:bool",
+		"NextClaim": "...Grant loop? lease? attempt?:int",
+		"Claim":     "...Lease lease?",
 	}}
 }
 
@@ -146,10 +147,31 @@ func completeClaim(q *request, in *struct {
 	Result     jsonform.Raw `json:"result" doc:"Any JSON value."`
 	ResultsKey string       `json:"results_key" doc:"An owned key of yours for the result. The default is the item's key."`
 	Cites      []string     `json:"cites" doc:"References to what the result rests on."`
+	Next       string       `json:"next" doc:"A pattern whose next item is claimed in the same commit. You hold one if the answer's claim has a lease."`
+	TTL        *int64       `json:"ttl_ms" doc:"The ttl_ms of that claim."`
 }) (jsonform.Object, error) {
-	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
-		return q.loops.Complete(q.ctx, who, h, &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites})
+	if in.TTL != nil && in.Next == "" {
+		return nil, badRequest("ttl_ms", "name a pattern in next", "ttl_ms is for the claim of the next item")
+	}
+	var done lease.Completed
+	o, err := in.write(q, func(who lease.Caller, h lease.Handle) (_ *boardpb.Result, err error) {
+		op := &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites}
+		if in.Next == "" {
+			return q.loops.Complete(q.ctx, who, h, op)
+		}
+		op.Next = &boardpb.ClaimNext{Pattern: in.Next, DurationMs: in.TTL}
+		done, err = q.loops.CompleteAndClaimNext(q.ctx, who, h, op)
+		return done.Result, err
 	})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(done.Grants) > 0:
+		o.Add("claim", grantJSON(done.Grants[0]))
+	case done.Claim != nil:
+		o.Add("claim", jsonform.Result(done.Claim))
+	}
+	return o, nil
 }
 
 func failClaim(q *request, in *struct {

@@ -80,6 +80,9 @@ type claim struct {
 	private bool
 	until   time.Time // the end of the wait
 
+	completion *boardpb.Complete // carries the claim in place of Request, if it is set
+	completed  *boardpb.Result   // its answer, once it was accepted
+
 	key       string // of the current command
 	after     uint64
 	confirmMs int64
@@ -178,19 +181,26 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 
 // ask sends the current command once.
 func (c *claim) ask(ctx context.Context) (*boardpb.Result, error) {
-	cmd := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: c.Key, Keys: c.Keys, Takeover: c.Takeover,
-		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs}}}
-	if c.Next != "" {
-		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: c.Next, After: c.after,
-			DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs}}
-	}
-	res, err := c.send(ctx, c.loop, c.key, cmd)
+	res, err := c.sendCurrent(ctx)
 	if err == nil {
 		c.unsettled = res.Outcome == boardpb.Outcome_OUTCOME_OK || res.Outcome == boardpb.Outcome_OUTCOME_PENDING
 	} else if errors.Is(err, client.ErrUnknown) {
 		c.unsettled = true
 	}
 	return res, err
+}
+
+func (c *claim) sendCurrent(ctx context.Context) (*boardpb.Result, error) {
+	if c.completion != nil {
+		return c.sendCompletion(ctx)
+	}
+	cmd := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: c.Key, Keys: c.Keys, Takeover: c.Takeover,
+		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs}}}
+	if c.Next != "" {
+		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: c.Next, After: c.after,
+			DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs}}
+	}
+	return c.send(ctx, c.loop, c.key, cmd)
 }
 
 func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {

@@ -42,10 +42,7 @@ func (ls *Loops) Release(ctx context.Context, who Caller, h Handle, refund bool)
 // under another. The board then replays its first answer to a retry, and otherwise says what became
 // of the lease instead of naming a loop that the caller never opened.
 func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Command) (*boardpb.Result, error) {
-	b := who.Bound
-	if b == nil || b.Incarnation() != h.Incarnation {
-		b = who.Client.BoardOf(who.Board, h.Incarnation)
-	}
+	b := who.boardOf(h)
 	res, err := send(ctx, b, h.Loop, who.Key, cmd)
 	if !loopGone(err) {
 		return res, err

@@ -44,6 +44,14 @@ func (c Caller) board() *client.Board {
 	return c.Client.BoardOf(c.Board, "")
 }
 
+// boardOf is the incarnation of the board that granted a lease.
+func (c Caller) boardOf(h Handle) *client.Board {
+	if c.Bound != nil && c.Bound.Incarnation() == h.Incarnation {
+		return c.Bound
+	}
+	return c.Client.BoardOf(c.Board, h.Incarnation)
+}
+
 // Loops finds the loops of callers. It only saves commits, so any number of them may serve one
 // cluster. The zero value is ready for use.
 type Loops struct {

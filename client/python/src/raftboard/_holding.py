@@ -149,7 +149,10 @@ class Claim:
         await asyncio.gather(*(hold.start() for hold in self.holds))
 
     async def _ask(self) -> None:
-        request = post("claims", **self.body)
+        await self._send(post("claims", **self.body))
+
+    async def _send(self, request: Request) -> None:
+        """Keep a request that may have been granted something, so that `close` can find out."""
         try:
             await self._request(request)
         except UnknownOutcome as error:
@@ -231,6 +234,30 @@ class Claim:
                 except LeaseLost as error:
                     self._refused_release = error
         await self._close_loop()
+
+
+class ChainedClaim(Claim):
+    """A claim by pattern, whose lease is replaced by the next item's with each completion."""
+
+    async def complete(self, request: Request) -> None:
+        self._asking = asyncio.create_task(self._send(request))
+        await asyncio.shield(self._asking)  # `close` needs the answer.
+
+    async def _request(self, request: Request) -> None:
+        if not request.path.endswith("/complete"):
+            return await super()._request(request)
+        sent = now()
+        try:
+            answer = await self.holds[0].finish(request, "done")
+        except Error as error:
+            if not isinstance(error, Unavailable | RateLimited):
+                self._unanswered = None
+            raise
+        self._unanswered = None
+        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
+            raise Error(answer)
+        if "lease" in answer.get("claim", {}):
+            self.holds = [self._hold(answer["claim"], sent)]
 
 
 class AdoptedClaim(Claim):

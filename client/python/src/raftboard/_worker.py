@@ -11,10 +11,10 @@ from typing import Any, Protocol
 from ._client import Client
 from ._engine import backoff, first, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._holding import MAX_WAIT, Claim
+from ._holding import MAX_WAIT, ChainedClaim, Claim
 from ._lease import AsyncLease
-from ._records import millis
-from ._session import get
+from ._records import encode, given, millis
+from ._session import Request, get
 
 STOP_POLL = 0.1
 COUNT_EVERY = 0.5
@@ -84,7 +84,7 @@ class Worker:
         try:
             while not self._stopping:
                 try:
-                    await self._one()
+                    await self._series()
                     failures = 0
                 except Error as error:
                     if not (_passes(error) or isinstance(error, LeaseLost)):
@@ -100,19 +100,22 @@ class Worker:
         log.warning("the worker continues after an error: %s", error)
         await self.client._run(asyncio.sleep(backoff(failures)))
 
-    async def _one(self) -> None:
+    async def _series(self) -> None:
+        """Claim an item, and work for as long as each completion brings another."""
         run = self.client._run
-        claim = Claim(self.client._session, next=self.pattern, ttl_ms=millis(self.ttl))
+        claim = ChainedClaim(self.client._session, next=self.pattern, ttl_ms=millis(self.ttl))
         async with claim.scope(run):  # It refunds an attempt that `_attempt` did not end.
             await run(self._acquire(claim))
-            if not claim.holds or self._stopping:
-                return
-            hold = claim.holds[0]
-            try:
-                await self._attempt(AsyncLease(hold.grant, hold, run))
-            finally:
-                with self._counting:
-                    self._counts[hold.ended or "lost"] += 1
+            while claim.holds and not self._stopping:
+                hold = claim.holds[0]
+                try:
+                    await self._attempt(claim, AsyncLease(hold.grant, hold, run))
+                finally:
+                    with self._counting:
+                        self._counts[hold.ended or "lost"] += 1
+                if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
+                    return
+                await run(claim.holds[0].start())
 
     async def _acquire(self, claim: Claim) -> None:
         await claim.acquire()
@@ -142,7 +145,7 @@ class Worker:
             hint = "fix and unpark " + ", ".join(item["key"] for item in queue["parked"])
             self._error = self._error or Stuck.make("stuck", message, hint, **queue)
 
-    async def _attempt(self, lease: AsyncLease) -> None:
+    async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
             result = await self.function(lease)
         except StopWork:
@@ -152,7 +155,7 @@ class Worker:
             return await self._fail(lease, error)
         try:
             if not lease._held.ended:
-                await self._complete(lease, result)
+                await self._complete(claim, lease, result)
         except (TypeError, ValueError, RecursionError) as error:  # The result is not JSON.
             await self._fail(lease, error)
         except Error as error:
@@ -160,12 +163,15 @@ class Worker:
                 raise
             await self._fail(lease, error)
 
-    async def _complete(self, lease: AsyncLease, result: Any) -> None:
+    async def _complete(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
         """Keep trying while the lease lives, because giving up would throw finished work away."""
         key, failures = None, 0
         while True:
+            if key is None:  # A repeat under the same key needs the same body.
+                body = encode({"result": result} | ({} if self._stopping else given(**claim.body)))
             try:
-                await lease.complete(result, idempotency_key=key)
+                request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
+                await self.client._run(claim.complete(request))
                 return
             except Error as error:
                 full = error.code == "limit_board_bytes" and not self.until_empty

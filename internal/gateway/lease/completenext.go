@@ -1,0 +1,55 @@
+package lease
+
+import (
+	"context"
+	"errors"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+// Completed is the answer to a completion that also claims.
+type Completed struct {
+	Result *boardpb.Result // of the completion
+	Claim  *boardpb.Result // of the claim: a grant, the outcome timeout or a refusal
+	Grants []Grant         // the next item, if the caller holds it now
+}
+
+// CompleteAndClaimNext is Complete with op.Next, which claims for the loop of h in the same commit. That
+// grant is confirmed and cleaned up as in Claim. If the board cannot take both in one command, as at
+// feature level 1, it only completes, and Claim says why.
+func (ls *Loops) CompleteAndClaimNext(ctx context.Context, who Caller, h Handle, op *boardpb.Complete) (Completed, error) {
+	op.Key, op.Generation = h.Key, h.Generation
+	c := &claim{loops: ls, who: who, board: who.boardOf(h), loop: h.Loop, admitted: true, completion: op}
+	grants, claimed, err := c.run(ctx)
+	switch {
+	case err == nil:
+		return Completed{Result: c.completed, Claim: claimed, Grants: grants}, nil
+	case transient(err) || refusalOf(err) == nil:
+	case c.completed != nil: // a retry, and the next lease has ended since the first try
+		return Completed{Result: c.completed, Claim: refusalOf(err)}, nil
+	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrLimitKeys),
+		errors.Is(err, client.ErrRequestIDReused): // the first try may have arrived at level 1
+		why := refusalOf(err)
+		res, err := ls.Complete(ctx, who, h, &boardpb.Complete{Result: op.Result, ResultsKey: op.ResultsKey, Cites: op.Cites})
+		return Completed{Result: res, Claim: why}, err
+	}
+	return Completed{}, err
+}
+
+// sendCompletion sends the completion that carries the claim, and returns the answer to the claim.
+func (c *claim) sendCompletion(ctx context.Context) (*boardpb.Result, error) {
+	who := c.who
+	who.Key = c.key
+	h := Handle{Incarnation: c.board.Incarnation(), Loop: c.loop}
+	res, err := c.loops.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: c.completion}})
+	if err != nil {
+		return nil, err
+	}
+	if res.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return nil, &client.Error{Result: res}
+	}
+	claimed := res.Results[0]
+	c.completed, res.Results = res, nil
+	return claimed, nil
+}
