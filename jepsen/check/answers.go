@@ -85,7 +85,8 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 // gatewayStep tells the commands that a node adds to an HTTP request: it opens a loop for it, and
 // renews a lease before it repeats the grant.
 func gatewayStep(op *history.Op, c *boardpb.Command) bool {
-	return c.GetLoopOpen() != nil || c.GetHeartbeat() != nil && (op.Kind == history.Claim || op.Kind == history.ClaimNext)
+	return c.GetLoopOpen() != nil || c.GetHeartbeat() != nil && (op.Kind == history.Claim || op.Kind == history.ClaimNext ||
+		op.Kind == history.Complete && op.Args.Pattern != "")
 }
 
 // lastLook is the view that an answer is of. Where the text of one is gone the client looks again, and a
@@ -120,6 +121,8 @@ func told(op *history.Op, r *history.Applied) string {
 		return fmt.Sprintf("version %d, applied was %d", op.Result.Version, r.Result.Version)
 	case op.Result.Generation != r.Result.Generation:
 		return fmt.Sprintf("generation %d, applied was %d", op.Result.Generation, r.Result.Generation)
+	case op.Result.Next != "" && op.Result.Next != history.NextGrant(r.Result):
+		return fmt.Sprintf("that it holds %s, applied was %q", op.Result.Next, history.NextGrant(r.Result))
 	case op.Key == "" && op.Result.Key != r.Result.Key:
 		return fmt.Sprintf("key %q, applied was %q", op.Result.Key, r.Result.Key)
 	}
@@ -167,6 +170,10 @@ func identities(a *Order) (origin map[place]*history.Applied, found []Finding) {
 		case compact(was.Result) != compact(r.Result):
 			found = append(found, violation("S2", "the answer to a repeat is %v, the first one was %v",
 				compact(r.Result), compact(was.Result)).at(r.Index))
+			origin[placeOf(r)] = was
+		case r.Command.GetComplete() != nil && history.NextGrant(was.Result) != history.NextGrant(r.Result):
+			found = append(found, violation("S2", "a repeated completion grants %q, the first one granted %q",
+				history.NextGrant(r.Result), history.NextGrant(was.Result)).at(r.Index))
 			origin[placeOf(r)] = was
 		default:
 			origin[placeOf(r)] = was

@@ -12,6 +12,7 @@ import (
 const (
 	BehindBacklog State = "claim behind a long backlog"
 	Blocked       State = "item posted before its prerequisites were done"
+	Chained       State = "item claimed by a completion"
 )
 
 const (
@@ -128,6 +129,11 @@ func (q *queueModel) apply(r *history.Applied) {
 	case *boardpb.Command_Complete:
 		q.done[o.Complete.Key] = true
 		q.items = slices.DeleteFunc(q.items, func(it *queuedItem) bool { return it.key == o.Complete.Key })
+		if next := r.NextClaim(); next != nil && next.OK() {
+			q.apply(next)
+		} else if next != nil && next.Result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT {
+			q.checkNothing(next)
+		}
 	}
 }
 

@@ -168,6 +168,10 @@ func leaves(r *history.Applied) []must {
 			all = append(all, leavesOne(r, o, one)...)
 		}
 		return all
+	case *boardpb.Command_Complete:
+		if next := r.NextClaim(); next != nil && next.OK() {
+			return append(leavesOne(r, o, r.Result), leavesOne(r, next.Command.Op, next.Result)...)
+		}
 	case *boardpb.Command_Enqueue: // workloads never skip existing items, so each one is posted
 		var all []must
 		for _, item := range o.Enqueue.Items {

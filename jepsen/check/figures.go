@@ -74,6 +74,9 @@ func (f *Figures) count(r *history.Applied) {
 		f.Sets++
 	case *boardpb.Command_Complete:
 		f.Completed++
+		if next := r.NextClaim(); next != nil {
+			f.count(next)
+		}
 	case *boardpb.Command_Fail, *boardpb.Command_Release:
 		f.GivenBack++
 	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext:

@@ -265,6 +265,9 @@ func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
 	case *boardpb.Complete:
 		acc.guarded(c, o.Key, o.Generation, "Q2", "complete")
 		acc.end(slot{c.Board, o.Key}, "completed")
+		if history.NextGrant(r) != "" {
+			acc.lease(c, o.Next, r.Results[0])
+		}
 	case *boardpb.Fail:
 		acc.guarded(c, o.Key, o.Generation, "L2", "fail")
 		acc.end(slot{c.Board, o.Key}, "failed")

@@ -43,6 +43,10 @@ func Sometimes(h *history.History, a *Order) map[State]int {
 	began := false
 	for i := range a.Records {
 		r := &a.Records[i]
+		if next := r.NextClaim(); next != nil && next.OK() {
+			n[Chained]++
+			r = next // it may be a reclaim
+		}
 		began = began || history.OpOf(r.Command.GetCallId()) != 0
 		switch {
 		case r.Command.GetLead() != nil && !r.Command.GetLead().Resumed && began && worked(a.Records[i+1:]):

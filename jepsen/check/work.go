@@ -58,7 +58,7 @@ func faithful(h *history.History, windows []*Window) (found []Finding) {
 	}
 	for i := range h.Ops {
 		switch op := &h.Ops[i]; {
-		case op.Kind == history.ClaimNext && op.Outcome == history.OK:
+		case op.Kind == history.ClaimNext && op.Outcome == history.OK, op.Result.Next != "":
 			granted[op.ID] = op
 		case op.Kind == history.Fail && op.Outcome != history.OK:
 			givenUp[leaseName{op.Key, op.Args.Generation}] = true
@@ -130,6 +130,9 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 				it.completes = append(it.completes, r)
 			} else if lost(r.Result) {
 				it.late = append(it.late, r)
+			}
+			if next := r.NextClaim(); next != nil && next.OK() {
+				get(next.Result.Key).claimed(next)
 			}
 		case *boardpb.Command_Reopen:
 			if r.OK() {

@@ -164,6 +164,7 @@ type Result struct {
 	Version    uint64     `json:"version,omitempty"`
 	Generation uint64     `json:"generation,omitempty"`
 	Value      string     `json:"value,omitempty"`
+	Next       string     `json:"next,omitempty"` // of a completion; see NextGrant
 	Replayed   bool       `json:"replayed,omitempty"`
 	Leader     string     `json:"leader,omitempty"` // the id of the node that led, where the answer names it
 	Seen       []Seen     `json:"seen,omitempty"`   // by a dump; of a desk its messages, as Said gives them

@@ -83,6 +83,26 @@ func (a *Applied) OK() bool {
 	return a.Result.GetOutcome() == boardpb.Outcome_OUTCOME_OK && !a.Result.GetReplayed()
 }
 
+// NextClaim is the claim that an accepted completion carried, as a record of its own at the same place, or nil.
+func (a *Applied) NextClaim() *Applied {
+	next := a.Command.GetComplete().GetNext()
+	if next == nil || len(a.Result.GetResults()) == 0 {
+		return nil
+	}
+	claim := *a
+	claim.Command, claim.Result = proto.CloneOf(a.Command), a.Result.Results[0]
+	claim.Command.Op = &boardpb.Command_ClaimNext{ClaimNext: next}
+	return &claim
+}
+
+// NextGrant names the lease that the answer to a completion grants, or is "".
+func NextGrant(r *boardpb.Result) string {
+	if len(r.GetResults()) == 0 || r.Results[0].Outcome != boardpb.Outcome_OUTCOME_OK {
+		return ""
+	}
+	return fmt.Sprintf("%s under %d", r.Results[0].Key, r.Results[0].Generation)
+}
+
 type plainApplied Applied
 
 type appliedLine struct {

@@ -296,6 +296,7 @@ func stateWords() map[check.State]string {
 		check.AboveHead:      "a watcher asked for a start above the newest rev, and was refused",
 		check.Abandoned:      "a command that its loop or lane had moved past was refused",
 		check.BehindBacklog:  "a claim found its item behind more than 1,024 others",
+		check.Chained:        "a worker completed one item and claimed the next in one commit",
 		check.Blocked:        "an item had to wait for the items that it needs",
 		check.LongOwnedList:  "an owned key got more appends than a key keeps versions",
 		check.BodyReused:     "an identity came again with another command, and was refused",

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -109,12 +110,16 @@ var workMutants = []struct {
 	}},
 	{"generation restarts", "L1", func(h *history.History) {
 		reclaimed := func(a *history.Applied) bool {
+			a = cmp.Or(a.NextClaim(), a)
 			return a.Command.GetClaimNext() != nil && a.OK() && a.Result.Generation == 2
 		}
 		everywhere(h, reclaimed, func(a *history.Applied) {
 			a.Result, a.ResultHash = proto.CloneOf(a.Result), "changed"
-			a.Result.Generation = 1
+			cmp.Or(a.NextClaim(), a).Result.Generation = 1
 		})
+	}},
+	{"a completion tells of another next item", "R2", func(h *history.History) {
+		firstOp(h, history.Complete, history.OK).Result.Next = "claims/other under 1"
 	}},
 	{"time runs back", "L4", func(h *history.History) {
 		everywhere(h, completed, func(a *history.Applied) { a.T, a.ResultHash = a.T-60_000, "changed" })

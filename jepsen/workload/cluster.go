@@ -117,7 +117,11 @@ func (e Env) call(ctx context.Context, op history.Op, do func(context.Context) (
 	op.Board = e.Board
 	rec := e.Log.Begin(op)
 	res, err := do(client.WithCallID(context.WithValue(ctx, callID{}, rec.CallID()), rec.CallID()))
-	e.Log.End(rec, func(o *history.Op) { settle(o, res, err) })
+	e.Log.End(rec, func(o *history.Op) {
+		if settle(o, res, err); o.Kind == history.Complete {
+			o.Result.Next = history.NextGrant(res)
+		}
+	})
 	return res, err
 }
 

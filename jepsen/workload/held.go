@@ -24,6 +24,7 @@ type heldLease interface {
 	Release(ctx context.Context) (*boardpb.Result, error)
 
 	loopID() string
+	completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error)
 	renew(ctx context.Context) (*boardpb.Result, error)
 	renewLoop(ctx context.Context) (*boardpb.Result, error)
 	closeLoop(ctx context.Context)
@@ -44,6 +45,10 @@ func heldOverGRPC(lease *client.Lease, res *boardpb.Result, err error) (heldLeas
 }
 
 func (l grpcLease) loopID() string { return l.Loop().ID() }
+
+func (l grpcLease) completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error) {
+	return heldOverGRPC(l.CompleteAndClaimNext(work, done, pattern, opts))
+}
 
 func (l grpcLease) renew(ctx context.Context) (*boardpb.Result, error) { return l.Heartbeat(ctx, 0) }
 

@@ -112,6 +112,7 @@ type httpAnswer struct {
 	TTL                              int64 `json:"ttl_ms"`
 	ExpiresIn                        int64 `json:"expires_in_ms"`
 	Ended                            []leaseName
+	Claim                            *httpAnswer // of a completion
 	Previous                         []struct {
 		EndedBy string `json:"ended_by"`
 	}

@@ -41,14 +41,19 @@ func (h *httpCaller) claim(work context.Context, loop string, body members, opts
 	if a.Outcome != "ok" {
 		return nil, res, err
 	}
+	return h.hold(work, a, loop == ""), res, nil
+}
+
+// hold makes a lease of a grant.
+func (h *httpCaller) hold(work context.Context, a httpAnswer, heartbeats bool) *httpLease {
 	l := &httpLease{caller: h, grant: a, deadline: a.sent.Add(time.Duration(a.ExpiresIn) * time.Millisecond)}
 	work, l.letGo = context.WithCancel(context.WithValue(work, callID{}, nil))
 	l.ctx, l.lose = context.WithCancelCause(work)
 	l.expiry = time.AfterFunc(time.Until(l.deadline), func() { l.lose(errOwnClock) })
-	if loop == "" {
+	if heartbeats {
 		go l.sendHeartbeats(work, h.node)
 	}
-	return l, res, nil
+	return l
 }
 
 // sendHeartbeats asks the nodes in turn and waits for none, so that a dead one costs no time. The
@@ -116,6 +121,21 @@ func (l *httpLease) Ended() client.Ended {
 
 func (l *httpLease) Complete(ctx context.Context, result []byte, resultsKey string) (*boardpb.Result, error) {
 	return l.call(ctx, post(l.route("complete"), members{"result": json.RawMessage(result), "results_key": resultsKey}))
+}
+
+func (l *httpLease) completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error) {
+	ctx, cancel := context.WithTimeout(work, opts.Timeout)
+	defer cancel()
+	a := l.caller.call(ctx, post(l.route("complete"),
+		members{"result": json.RawMessage(done.Result), "results_key": done.ResultsKey, "next": pattern, "ttl_ms": opts.Duration.Milliseconds()}))
+	l.observe(a, false)
+	res, err := a.result()
+	if err != nil || a.Claim == nil || a.Claim.Lease == "" {
+		return nil, res, err
+	}
+	a.Claim.sent = a.sent
+	res.Results = []*boardpb.Result{{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.Claim.Key, Generation: a.Claim.Generation}}
+	return l.caller.hold(work, *a.Claim, true), res, nil
 }
 
 func (l *httpLease) Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error) {

@@ -16,6 +16,7 @@ import (
 const (
 	early, late  = 2, 40 // about how many items into its life, and then again, a worker meets its fate
 	failOneIn    = 12
+	chainOneIn   = 2 // of the completions also claims the next item
 	tallyOneIn   = 6
 	handInTimes  = 40              // how often a worker repeats a completion that nobody answered
 	pauseAtMost  = 2 * time.Minute // of a paused worker; a lease and its grace end far sooner
@@ -82,8 +83,8 @@ func (p *process) step(ctx context.Context) bool {
 	return rest(ctx, time.Duration(p.dice.Int64N(int64(p.work.Step))))
 }
 
-// item claims and works on one item; false if there was none. What was begun is finished also
-// when the workers are dismissed: only the end of the run stops it.
+// item claims and works on one item, and on those that completions bring; false if there was none. What was
+// begun is finished also when the workers are dismissed: only the end of the run stops it.
 func (p *process) item(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return false
@@ -111,6 +112,15 @@ func (p *process) item(ctx context.Context) bool {
 	if lease == nil {
 		return false
 	}
+	for lease != nil {
+		lease = p.workOn(ctx, work, lease)
+	}
+	return true
+}
+
+// workOn returns the next item, if the completion of this one claimed it.
+func (p *process) workOn(ctx, work context.Context, lease heldLease) (next heldLease) {
+	defer lease.LetGo()
 	p.count++
 	due := p.count == p.next && (p.next <= 2+early || p.load.Err() == nil)
 	if p.count == p.next {
@@ -129,16 +139,24 @@ func (p *process) item(ctx context.Context) bool {
 		p.crash(lease)
 	case due && p.pauses:
 		p.pause(work, lease)
-		p.complete(work, lease)
+		next = p.complete(work, lease, p.nextPattern(ctx))
 	case p.step(work) && (due && p.fails || p.dice.IntN(failsOneIn(lease)) == 0):
 		p.fail(work, lease)
 	default:
-		p.complete(work, lease)
+		next = p.complete(work, lease, p.nextPattern(ctx))
 	}
 	if !p.crashed && p.dice.IntN(tallyOneIn) == 0 {
 		p.tally(work)
 	}
-	return true
+	return next
+}
+
+// nextPattern is what a completion is to claim, or "". A worker that is dismissed claims nothing.
+func (p *process) nextPattern(ctx context.Context) string {
+	if ctx.Err() != nil || p.dice.IntN(chainOneIn) > 0 {
+		return ""
+	}
+	return p.work.claimPattern(p.dice)
 }
 
 // failsOneIn: what was failed once is often failed again, so that items are tried out.
@@ -209,14 +227,19 @@ func (p *process) fail(ctx context.Context, lease heldLease) {
 // complete writes outside and then hands the result in, whatever the outside said: the board
 // must turn a late one away by itself. It repeats that while nobody answers: whatever became
 // of the attempts before, the board accepts at most one.
-func (p *process) complete(ctx context.Context, lease heldLease) {
+func (p *process) complete(ctx context.Context, lease heldLease, pattern string) (next heldLease) {
 	p.out.write(p.name, lease.Key(), lease.Generation())
 	key := p.resultsKey(lease, "result")
 	args := history.Args{Value: fmt.Sprintf("%q", fmt.Sprintf("%s %s under %d", p.name, lease.Key(), lease.Generation())),
-		Generation: lease.Generation(), ResultsKey: key}
+		Generation: lease.Generation(), ResultsKey: key, Pattern: pattern}
 	for range handInTimes {
 		op := history.Op{Client: p.name, Loop: lease.loopID(), Kind: history.Complete, Key: lease.Key(), Args: args}
-		_, err := p.env.call(ctx, op, func(ctx context.Context) (*boardpb.Result, error) {
+		_, err := p.env.call(ctx, op, func(ctx context.Context) (res *boardpb.Result, err error) {
+			if pattern != "" {
+				opts := client.NextOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)}
+				next, res, err = lease.completeAndClaim(ctx, client.Done{Result: []byte(args.Value), ResultsKey: key}, pattern, opts)
+				return res, err
+			}
 			ctx, cancel := context.WithTimeout(ctx, shortly(p.dice))
 			defer cancel()
 			return lease.Complete(ctx, []byte(args.Value), key)
@@ -225,9 +248,10 @@ func (p *process) complete(ctx context.Context, lease heldLease) {
 			p.done.Add(1)
 		}
 		if !errors.Is(err, client.ErrUnavailable) || !rest(ctx, 500*time.Millisecond) {
-			return
+			break
 		}
 	}
+	return next
 }
 
 // tally counts an item where all workers do, so that they meet.

@@ -116,13 +116,15 @@ func doJob(ctx context.Context, loop *client.Loop, worker int, job int64) error 
 	if err := succeeded(loop.Post(ctx, key, value)); err != nil {
 		return err
 	}
-	lease, r, err := loop.ClaimNext(ctx, fmt.Sprintf("claims/w%d-*", worker), client.ClaimOptions{Duration: 5 * time.Minute})
+	pattern := fmt.Sprintf("claims/w%d-*", worker)
+	lease, r, err := loop.ClaimNext(ctx, pattern, client.ClaimOptions{Duration: 5 * time.Minute})
 	if lease == nil || lease.Key() != key {
 		return errors.Join(fmt.Errorf("the claim of %s gives %v", key, r), err)
 	}
-	return errors.Join(
-		succeeded(loop.Append(ctx, fmt.Sprint("facts/w", worker), value, client.AppendOptions{})),
-		succeeded(lease.Complete(ctx, value, "")))
+	appended := succeeded(loop.Append(ctx, fmt.Sprint("facts/w", worker), value, client.AppendOptions{}))
+	// A released node does not know this command, and the client has to get by without it.
+	_, r, err = lease.CompleteAndClaimNext(ctx, client.Done{Result: value}, pattern, client.NextOptions{})
+	return errors.Join(appended, succeeded(r, err))
 }
 
 func succeeded(r *boardpb.Result, err error) error {
