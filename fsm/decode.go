@@ -210,7 +210,7 @@ func decodeSet(b []byte, o *boardpb.Set) bool {
 		case f.is(1, protowire.BytesType):
 			o.Key, ok = text(f.bytes)
 		case f.is(2, protowire.BytesType):
-			o.Value = append([]byte(nil), f.bytes...)
+			o.Value = slices.Clip(f.bytes) // the state copies what it keeps
 		case f.is(3, protowire.VarintType):
 			o.IfVersion = f.number
 		case f.is(4, protowire.VarintType):
@@ -234,7 +234,7 @@ func decodeAppend(b []byte, o *boardpb.Append) bool {
 		case f.is(1, protowire.BytesType):
 			o.Key, ok = text(f.bytes)
 		case f.is(2, protowire.BytesType):
-			o.Value = append([]byte(nil), f.bytes...)
+			o.Value = slices.Clip(f.bytes) // the state copies what it keeps
 		case f.is(3, protowire.VarintType):
 			o.Generation = f.number
 		case f.is(4, protowire.BytesType):

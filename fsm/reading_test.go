@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -50,7 +52,7 @@ func TestAViewAddsUpWhileTheStateGoesOn(t *testing.T) {
 func addsUp(b *state.Board) string {
 	items := 0
 	b.NewestFirst(func(c state.Current) bool {
-		if now := b.Key(c.Entry.Key).Newest(); now == c.Entry {
+		if now := b.Key(c.Entry.Key).Newest(); proto.Equal(now, c.Entry) {
 			items++
 		}
 		return true

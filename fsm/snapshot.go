@@ -21,7 +21,7 @@ import (
 )
 
 // A snapshot is a stream of frames, each a length (uvarint) and a message: one header,
-// then records, then a frame of length 0 and the SHA-256 of every byte before it. A
+// then records and pages of records (state.IsPage), then a frame of length 0 and the SHA-256 of every byte before it. A
 // reader trusts nothing until it has seen the checksum, and the state it built must have
 // the digest that the header names.
 
@@ -87,6 +87,14 @@ func (f *frameWriter) frame(m proto.Message) error {
 	return f.put(frame)
 }
 
+func (f *frameWriter) page(page []byte) error {
+	if len(page) > maxFrame {
+		return fmt.Errorf("a record of %d bytes, at most %d: a reader would refuse the snapshot", len(page), maxFrame)
+	}
+	f.worked(len(page))
+	return cmp.Or(f.put(binary.AppendUvarint(f.buf[:0], uint64(len(page)))), f.put(page))
+}
+
 func (f *frameWriter) put(b []byte) error {
 	f.sum.Write(b)
 	_, err := f.w.Write(b)
@@ -112,7 +120,11 @@ func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boa
 	if err := f.frame(header); err != nil {
 		return err
 	}
-	if err := backup.Export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {
+	export := backup.Export
+	if cluster.Level >= state.Level2 { // a node of level 1 knows no pages
+		export = func(each func(*boardpb.SnapshotRecord) error) error { return v.ExportPages(each, f.page) }
+	}
+	if err := export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {
 		return err
 	}
 	if err := f.put([]byte{0}); err != nil {
@@ -128,6 +140,9 @@ func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boa
 // told counts only if it returns no error: the checksum comes last.
 func ReadSnapshot(r io.Reader, each func(*boardpb.SnapshotRecord) error) (*boardpb.SnapshotHeader, error) {
 	return readFrames(r, func(body []byte) error {
+		if state.IsPage(body) {
+			return state.ReadPage(body, each)
+		}
 		record := &boardpb.SnapshotRecord{}
 		if err := unmarshal(body, record); err != nil {
 			return err
@@ -246,109 +261,4 @@ func (f *frameReader) next() (body []byte, err error) {
 	}
 	f.sum.Write(frame)
 	return frame[width:], nil
-}
-
-const (
-	pageRecords = 256
-	pageBytes   = 64 << 10 // of records that are handed on together, more only if one is larger
-	pagesAhead  = 8        // read and not yet part of the state
-)
-
-// page is records that are decoded together.
-type page struct {
-	bytes   []byte
-	ends    []int // of the records in bytes
-	slots   [pageRecords]recordSlot
-	decoder *recordDecoder
-	decoded chan error
-}
-
-func newPage() *page { return &page{decoder: newRecordDecoder(), decoded: make(chan error, 1)} }
-
-func (p *page) decode() {
-	from := 0
-	for i, end := range p.ends {
-		if err := p.decoder.decode(p.bytes[from:end], &p.slots[i]); err != nil {
-			p.decoded <- err
-			return
-		}
-		from = end
-	}
-	p.decoded <- nil
-}
-
-// load makes the records a part of the state, and the page empty.
-func (p *page) load(loader *state.Loader) error {
-	for i := range p.ends {
-		if err := loader.Load(&p.slots[i].record); err != nil {
-			return err
-		}
-	}
-	p.bytes, p.ends = p.bytes[:0], p.ends[:0]
-	return nil
-}
-
-// errStopped ends the reading of a snapshot that was refused.
-var errStopped = errors.New("the reader was stopped")
-
-// readState builds a state from a snapshot. It is complete and proved, or there is none. Others read
-// and decode records while this goroutine makes a state of those before: a node that restores
-// answers nobody.
-func readState(r io.Reader) (*state.State, error) {
-	loader := state.NewLoader()
-	pages, empty := make(chan *page, pagesAhead), make(chan *page, pagesAhead)
-	for range pagesAhead {
-		empty <- newPage()
-	}
-	var header *boardpb.SnapshotHeader
-	var failed error
-	go func() {
-		defer close(pages)
-		header, failed = readPages(r, pages, empty)
-	}()
-	var refused error
-	for p := range pages {
-		err := <-p.decoded
-		if refused != nil {
-			continue
-		}
-		if err == nil {
-			err = p.load(loader)
-		}
-		if refused = err; refused != nil {
-			close(empty)
-			continue
-		}
-		empty <- p
-	}
-	if err := cmp.Or(refused, failed); err != nil {
-		return nil, err
-	}
-	return loader.Finish(header)
-}
-
-// readPages fills empty pages, and stops when there are none any more. Each is decoded while the next
-// ones are read.
-func readPages(r io.Reader, pages chan<- *page, empty <-chan *page) (*boardpb.SnapshotHeader, error) {
-	p := <-empty
-	handOn := func() {
-		go p.decode() // readState waits for it
-		pages <- p
-	}
-	header, err := readFrames(r, func(body []byte) error {
-		if p == nil {
-			return errStopped
-		}
-		p.bytes = append(p.bytes, body...)
-		p.ends = append(p.ends, len(p.bytes))
-		if len(p.bytes) >= pageBytes || len(p.ends) == pageRecords {
-			handOn()
-			p = <-empty
-		}
-		return nil
-	})
-	if err == nil && p != nil {
-		handOn()
-	}
-	return header, err
 }

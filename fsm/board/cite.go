@@ -86,7 +86,7 @@ func newestOf(x *state.Txn, ref state.Ref) (newest uint64, current bool) {
 	if k == nil {
 		return 0, false
 	}
-	return k.Newest().Version, !k.Newest().Deleted
+	return k.NewestVersion(), k.Live()
 }
 
 // Invalidate marks a version of a key, or a message, as wrong (SPEC F-18). Its author may, and whoever
@@ -144,10 +144,10 @@ func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result)
 		e = k.Version(ref.Number)
 	}
 	switch {
-	case e == nil && ref.Number < k.Versions()[0].Version:
-		return nil, tooOld(ref, k.Versions()[0].Version)
+	case e == nil && ref.Number < k.OldestVersion():
+		return nil, tooOld(ref, k.OldestVersion())
 	case e == nil, e.Deleted:
-		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String(), Version: k.Newest().Version}
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String(), Version: k.NewestVersion()}
 	}
 	return e, nil
 }

@@ -23,6 +23,7 @@ type ContentQuery struct {
 	FromByte, ToByte uint64 // the first byte is 0, ToByte is the first one left out; 0: to the end
 	LimitBytes       uint32 // 0: 16 KiB; at most 256 KiB
 	Itemized         bool   // fill in Content.Items, and end the part where their labels reach 16 KiB
+	Sparse           bool   // Entries gets only the newest version and those with a mark
 }
 
 // Content is a part of what a key says: the bytes From up to To of all Bytes there are. A part
@@ -36,6 +37,18 @@ type Content struct {
 	Wanted   uint64 // where what was asked for ends; above To it was cut
 	Bytes    uint64
 	Lines    uint64
+	Count    int // of the versions that it is made of
+
+	items state.Entries // those versions, unless Entries has the only one
+}
+
+// read is one of the versions, in a message that the caller uses again.
+func (c *Content) read(i int, e *boardpb.Entry) *boardpb.Entry {
+	if c.items.Len() == 0 {
+		return c.Entries[i]
+	}
+	c.items.Read(i, e)
+	return e
 }
 
 // ContentOf reads what a key says (SPEC BB-2): a JSON string as the text in it, any other value
@@ -55,7 +68,7 @@ func ContentOf(b *state.Board, q ContentQuery) (*Content, *boardpb.Result) {
 		return nil, bad("range", "the range ends before it begins")
 	}
 	c := &Content{}
-	if c.Entries, r = contentEntries(b, ref); r != nil || len(c.Entries) == 0 {
+	if r = c.find(b, ref, q.Sparse); r != nil || c.Count == 0 {
 		return c, r
 	}
 	from, to := c.measure(q)
@@ -72,7 +85,7 @@ func ContentOf(b *state.Board, q ContentQuery) (*Content, *boardpb.Result) {
 		limit = min(uint64(q.LimitBytes), contentMost)
 	}
 	c.take(from, to, max(limit, utf8.UTFMax))
-	if q.Itemized && len(c.Entries) > 1 {
+	if q.Itemized && c.Count > 1 {
 		c.itemize()
 	}
 	return c, nil
@@ -85,7 +98,9 @@ const labelBytes = 64
 func (c *Content) itemize() {
 	c.Shown = nil
 	start, labels := uint64(0), 0
-	for _, e := range c.Entries {
+	var scratch boardpb.Entry
+	for i := range c.Count {
+		e := c.read(i, &scratch)
 		end := start + uint64(len(textOf(e.Value)))
 		from, to := max(start, c.From), min(end, c.To)
 		// An empty item belongs to the part that has the line break after it, or else to the last part.
@@ -95,7 +110,7 @@ func (c *Content) itemize() {
 				return
 			}
 			labels += labelBytes + len(e.Key) + len(e.Author) + len(e.Source) + len(e.Summary)
-			c.Shown, c.Items = append(c.Shown, e), append(c.Items, c.Text[from-c.From:to-c.From])
+			c.Shown, c.Items = append(c.Shown, c.items.At(i)), append(c.Items, c.Text[from-c.From:to-c.From])
 		}
 		if start = end + 1; start > c.To {
 			return
@@ -103,33 +118,40 @@ func (c *Content) itemize() {
 	}
 }
 
-// contentEntries are what a content is made of.
-func contentEntries(b *state.Board, ref state.Ref) ([]*boardpb.Entry, *boardpb.Result) {
+// find looks up what a content is made of.
+func (c *Content) find(b *state.Board, ref state.Ref, sparse bool) *boardpb.Result {
 	if ref.Number > 0 || ref.Kind == state.RefFile {
 		e, r := entryOf(b, ref)
 		if r != nil {
-			return nil, r
+			return r
 		}
 		if f, _ := b.FileByRef(ref); ref.Kind == state.RefFile {
 			e.Value, _ = json.Marshal(f.Text) // a copy: files are records without a value
 		}
-		return []*boardpb.Entry{e}, nil
+		c.Entries, c.Count = []*boardpb.Entry{e}, 1
+		return nil
 	}
 	space, r := readSpace(b, ref.Key)
 	if r != nil {
-		return nil, r
+		return r
 	}
-	if k := b.Key(ref.Key); k != nil {
-		return k.Current(space), nil
+	c.items = b.Key(ref.Key).Items(space)
+	c.Count = c.items.Len()
+	for i := range c.Count {
+		if !sparse || i == c.Count-1 || b.Invalidations() > 0 && b.Mark(c.items.At(i)) != nil {
+			c.Entries = append(c.Entries, c.items.At(i))
+		}
 	}
-	return nil, nil
+	return nil
 }
 
 // each calls fn with every piece of the whole content, where it begins and whose it is: the
 // texts, and the line breaks between them. A piece is part of what is stored: it is not changed.
 func (c *Content) each(fn func(at uint64, piece []byte, entry int)) {
 	at, lineBreak := uint64(0), []byte{'\n'}
-	for i, e := range c.Entries {
+	var scratch boardpb.Entry
+	for i := range c.Count {
+		e := c.read(i, &scratch)
 		if i > 0 {
 			fn(at, lineBreak, i-1)
 			at++
@@ -177,7 +199,7 @@ func (c *Content) take(from, to, limit uint64) {
 	c.Wanted = to
 	end := min(to, from+limit)
 	var out strings.Builder
-	first, last := len(c.Entries), 0
+	first, last := c.Count, 0
 	c.each(func(at uint64, piece []byte, entry int) {
 		lo, hi := max(from, at), min(end, at+uint64(len(piece)))
 		if lo < hi {
@@ -185,7 +207,9 @@ func (c *Content) take(from, to, limit uint64) {
 			first, last = min(first, entry), entry+1
 		}
 	})
-	c.Shown = c.Entries[min(first, last):last]
+	for i := first; i < last; i++ {
+		c.Shown = append(c.Shown, c.read(i, new(boardpb.Entry)))
+	}
 	text := out.String()
 	for len(text) > 0 && !utf8.RuneStart(text[0]) {
 		text, from = text[1:], from+1

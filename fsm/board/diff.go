@@ -91,7 +91,7 @@ func revRefused(field string, got, limit uint64, why string) *boardpb.Result {
 // written again in between has changed.
 func difference(space *state.Space, was, now *state.Key) (Difference, bool) {
 	d := Difference{After: now.Newest(), CountAfter: itemCount(space, now)}
-	if was != nil && !was.Newest().Deleted {
+	if was.Live() {
 		d.Before, d.CountBefore = was.Newest(), itemCount(space, was)
 	}
 	if d.Before == nil {

@@ -23,7 +23,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		r := mayPost(x, item.Key)
 		exists := itemExists(x, item.Key)
 		// Whoever deleted an item by hand and sends it again wants it back.
-		sentBefore := o.Backlog.GetOffset()+uint64(i) < reached && !x.Entry(item.Key).GetDeleted()
+		sentBefore := o.Backlog.GetOffset()+uint64(i) < reached && !x.Key(item.Key).Deleted()
 		switch {
 		case r != nil:
 		case exists && o.SkipExisting, sentBefore:

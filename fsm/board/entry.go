@@ -153,12 +153,12 @@ func writerAllowed(x *state.Txn, space *state.Space, w write) (lease *boardpb.Le
 		if r := writerOnly(space, w.key, actor); r != nil {
 			return nil, false, r
 		}
-		if e := x.Entry(w.key); e != nil && w.ifVersion != 0 {
+		if x.Key(w.key) != nil && w.ifVersion != 0 {
 			return nil, false, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: w.key, Field: fieldOnce}
 		}
 		return nil, false, nil
 	case boardpb.Mode_MODE_LEASED:
-		exists := live(x.Entry(w.key))
+		exists := x.Key(w.key).Live()
 		heldNow := x.Lease(w.key).GetState() == held
 		if !exists && !heldNow && w.generation == 0 {
 			if space.Writer != "" {
@@ -191,14 +191,23 @@ func writerOnly(space *state.Space, key string, actor *boardpb.Actor) *boardpb.R
 // checkVersion is compare-and-set. No version named means that the key must not exist
 // now; a deleted key may be named by its last version (SPEC KV-3).
 func checkVersion(x *state.Txn, key string, ifVersion uint64, overwrite bool) *boardpb.Result {
-	cur := x.Entry(key)
-	if overwrite || planted.Bug("M32") || ifVersion == 0 && !live(cur) || cur != nil && cur.Version == ifVersion {
+	cur := x.Key(key)
+	if overwrite || planted.Bug("M32") || ifVersion == 0 && !cur.Live() || cur != nil && cur.NewestVersion() == ifVersion {
 		return nil
 	}
 	r := x.NewResult()
 	r.Outcome, r.Key, r.YourVersion = boardpb.Outcome_OUTCOME_CONFLICT, key, ifVersion
-	describe(r, cur)
+	describeKey(r, cur)
 	return r
+}
+
+// describeKey is describe for the current version of a key, which may be nil.
+func describeKey(r *boardpb.Result, k *state.Key) {
+	if k != nil {
+		var e boardpb.Entry
+		k.ReadNewest(&e)
+		describe(r, &e)
+	}
 }
 
 // describe puts what is at a key now into an answer.
@@ -228,7 +237,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: w.key, Version: same.Version, DuplicateOf: refOf(w.key, same.Version)}
 		}
 	}
-	cur := x.Entry(w.key)
+	cur := x.Key(w.key)
 	e := &boardpb.Entry{Key: w.key, Value: w.value, Summary: w.summary, Source: w.source, Generation: w.generation, ForClaim: w.forClaim, Keep: w.keep, Cites: cites}
 	e.Appended = w.append && space.Mode != boardpb.Mode_MODE_APPEND && x.AtLevel(state.Level2) && !planted.Bug("M41")
 	need := state.EntryBytes(e) + uint64(len(state.Principal(x.Command().Actor)))
@@ -237,8 +246,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	}
 	fits := x.MakeRoom(w.key, need) || w.always && inReserve(x, need)
 	// A full board takes a write that does not grow it: the version it replaces goes.
-	replaces := !fits && !w.append && live(cur) && len(w.value) <= len(cur.Value) && len(w.source) <= len(cur.Source) &&
-		len(w.summary) <= len(cur.Summary) && len(cites) <= len(cur.Cites) && !x.Key(w.key).HasAppended()
+	replaces := !fits && !w.append && cur.Live() && noLarger(e, cur.Newest()) && !x.Key(w.key).HasAppended()
 	if !fits && !replaces {
 		return fullBoard(x, w.key, need)
 	}
@@ -265,10 +273,14 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	}
 	ev, r := x.NewEvent(), x.NewResult()
 	ev.Kind, ev.Surface, ev.Key = kind, boardpb.Surface_SURFACE_KV, e.Key
-	ev.Version, ev.PriorVersion, ev.Generation = e.Version, cur.GetVersion(), w.generation
+	ev.Version, ev.PriorVersion, ev.Generation = e.Version, cur.NewestVersion(), w.generation
 	x.Emit(ev)
 	r.Outcome, r.Key, r.Version, r.Generation, r.Late = boardpb.Outcome_OUTCOME_OK, w.key, e.Version, w.generation, e.Late
 	return r
+}
+
+func noLarger(e, than *boardpb.Entry) bool {
+	return len(e.Value) <= len(than.Value) && len(e.Source) <= len(than.Source) && len(e.Summary) <= len(than.Summary) && len(e.Cites) <= len(than.Cites)
 }
 
 // fullBoard refuses what does not fit under the board's cap.
@@ -305,14 +317,14 @@ func checkLine(space *state.Space, w write) *boardpb.Result {
 // followPost keeps the lease record of a key in step with its entry: the first version
 // posts the item and puts it in the queue, and an accepted write of the holder renews.
 func followPost(x *state.Txn, key string, lease *boardpb.Lease) {
-	posted := live(x.Entry(key))
+	posted := x.Key(key).Live()
 	switch l := x.Lease(key); {
 	case lease != nil:
-		next := state.CloneLease(renew(x, x.Lease(key), nil))
-		if next.Posted != posted {
+		if renewed := renew(x, l, nil); renewed.Posted != posted {
+			next := state.CloneLease(renewed)
 			next.Posted, next.Rev = posted, x.Rev()
+			x.PutLease(next)
 		}
-		x.PutLease(next)
 	case l == nil:
 		x.PutLease(&boardpb.Lease{Key: key, State: free, Generation: x.FirstGeneration(key), Posted: posted, Rev: x.Rev()})
 	case l.Posted != posted:

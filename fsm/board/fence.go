@@ -128,7 +128,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	next := state.CloneLease(l)
 	next.State, next.EndedBy, next.Reason = to, cause, reason
 	switch {
-	case x.Entry(l.Key).GetDeleted():
+	case x.Key(l.Key).Deleted():
 		next.Attempts = 0 // the item is gone: what is posted under its key next is new work
 	case to == parked, to == free && exhausted(x, l, cause):
 		next.State, next.Reason = parked, parkReason(l, cause, reason)
@@ -141,7 +141,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 		PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted, EndedTMs: x.T(), EndedWallMs: x.Wall(),
 	}}, l.Previous[:min(len(l.Previous), state.MaxPrevious-1)]...)
 	next.PartialRefs, next.PartialOmitted = nil, 0
-	if e := x.Entry(l.Key); planted.Bug("M31") && e.GetDeleted() { // the bug: with the item goes its number
+	if planted.Bug("M31") && x.Key(l.Key).Deleted() { // the bug: with the item goes its number
 		next.Generation = 0
 	}
 	if to != done {

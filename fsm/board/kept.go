@@ -80,9 +80,12 @@ func keyed(x *state.Txn, c *boardpb.Command, hash [16]byte) *boardpb.Result {
 		return r
 	}
 	board, own := x.IdemCount(me)
-	oldest, mine := x.OldestIdem(me, 1)
-	if len(oldest) > 0 && lapsed(oldest[0]) { // otherwise none has lapsed
+	var oldest, mine []*boardpb.Kept
+	switch {
+	case x.AnyIdemLapsed():
 		oldest, mine = x.OldestIdem(me, 4)
+	case own >= state.IdemPerPrincipal || board >= state.IdemPerBoard:
+		oldest, mine = x.OldestIdem(me, 1)
 	}
 	// A few that lapsed go with every new one, so the memory never grows past its use.
 	for _, k := range append(mine, oldest...) {
@@ -164,17 +167,16 @@ func remembered(x *state.Txn, c *boardpb.Command) *boardpb.Kept {
 // Remember keeps an answer under the command's identity, if it has one, without any value.
 func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	c := x.Command()
-	id := identityOf(c)
-	if id == "" {
+	if c.Seq == 0 && c.IdempotencyKey == "" {
 		return
 	}
 	var k *boardpb.Kept
 	if c.Seq > 0 {
 		k = x.NewAnswer()
 	} else {
-		k = &boardpb.Kept{}
+		k = &boardpb.Kept{Id: identityOf(c)}
 	}
-	k.Id, k.BodyHash, k.KeptTMs = id, hash[:], x.T()
+	k.BodyHash, k.KeptTMs = append(k.BodyHash, hash[:]...), x.T()
 	k.Outcome, k.Code, k.Rev, k.Version, k.Generation = r.Outcome, r.Code, r.Rev, r.Version, r.Generation
 	k.Who, k.Number = cmp.Or(r.Holder, r.Author, r.Incarnation), max(r.Limit, r.Next, r.OldestRev)
 	k.ExpiresTMs, k.Field, k.Got = r.ExpiresTMs, r.Field, r.Got
@@ -217,7 +219,7 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 	if c.Seq > 0 {
 		x.PutAnswer(c.Loop, c.Seq, k)
 	} else {
-		advanceLane(x, id, r)
+		advanceLane(x, k.Id, r)
 		x.PutKept(k)
 	}
 }

@@ -170,7 +170,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	if old == nil && !x.MakeRoom(key, state.LeaseBytes) {
 		return fullBoard(x, key, state.LeaseBytes)
 	}
-	next := &boardpb.Lease{Key: key, Generation: x.FirstGeneration(key), Posted: live(x.Entry(key))}
+	next := &boardpb.Lease{Key: key, Generation: x.FirstGeneration(key), Posted: x.Key(key).Live()}
 	if old != nil {
 		next = state.CloneLease(old)
 	}
@@ -216,8 +216,8 @@ func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 	expires := EffectiveExpiry(l, x.Loop(l.Loop))
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, DurationMs: l.DurationMs,
 		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Previous: l.Previous}
-	if e := x.Entry(l.Key); live(e) {
-		describe(r, e)
+	if k := x.Key(l.Key); k.Live() {
+		describeKey(r, k)
 		describeInputs(x, r, l)
 	}
 	return r
@@ -301,7 +301,7 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 		l = x.Lease(o.Key)
 	}
 	to := done
-	if e := x.Entry(o.Key); e != nil && e.Deleted {
+	if x.Key(o.Key).Deleted() {
 		to = free // its holder deleted the item: posting it again is new work
 	}
 	next := state.CloneLease(endLease(x, l, to, boardpb.EndedBy_ENDED_BY_COMPLETED, ""))
@@ -310,7 +310,7 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	x.Counters().Completes++
 	x.Use(o.Key, func(u *boardpb.Usage) { state.Worked(u, x.T()-l.AcquiredTMs) })
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_COMPLETE, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key,
-		Generation: o.Generation, Version: x.Entry(o.Key).GetVersion(), Cause: boardpb.EndedBy_ENDED_BY_COMPLETED, Holder: l.Owner})
+		Generation: o.Generation, Version: x.Key(o.Key).NewestVersion(), Cause: boardpb.EndedBy_ENDED_BY_COMPLETED, Holder: l.Owner})
 	return out
 }
 
@@ -353,7 +353,7 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 		return r
 	}
 	to := free
-	if o.Park && !x.Entry(o.Key).GetDeleted() {
+	if o.Park && !x.Key(o.Key).Deleted() {
 		to = parked
 	}
 	l = endLease(x, l, to, boardpb.EndedBy_ENDED_BY_FAILED, o.Reason)

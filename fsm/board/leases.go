@@ -46,7 +46,7 @@ func Leases(b *state.Board, f LeaseFilter) (rows []LeaseRow, next string, r *boa
 	}
 	page := newPage(f.Limit, listDefault, listMax)
 	last, scanned := "", 0
-	b.Leases(start(want.pattern, f.After), func(key string, l *boardpb.Lease) bool {
+	b.PeekLeases(start(want.pattern, f.After), func(key string, l *boardpb.Lease) bool {
 		if !strings.HasPrefix(key, want.pattern.Prefix()) {
 			return false
 		}
@@ -57,6 +57,7 @@ func Leases(b *state.Board, f LeaseFilter) (rows []LeaseRow, next string, r *boa
 		}
 		last = key
 		if match {
+			row.Lease = state.CloneLease(row.Lease)
 			rows = append(rows, row)
 		}
 		return true
@@ -72,12 +73,12 @@ func reclaimable(b *state.Board, want leaseQuery, f LeaseFilter) (rows []LeaseRo
 		return nil, "", r
 	}
 	var found []*boardpb.Lease
-	b.Leases(want.pattern.Prefix(), func(key string, l *boardpb.Lease) bool {
+	b.PeekLeases(want.pattern.Prefix(), func(key string, l *boardpb.Lease) bool {
 		if !strings.HasPrefix(key, want.pattern.Prefix()) {
 			return false
 		}
 		if _, match := want.row(l); match && (f.After == "" || expiredEarlier(after, l) < 0) {
-			found = append(found, l)
+			found = append(found, state.CloneLease(l))
 		}
 		return true
 	})

@@ -131,6 +131,6 @@ func ReportConflict(x *state.Txn, o *boardpb.ReportConflict) *boardpb.Result {
 	succeeded(x, o.Key)
 	x.Counters().PersistentConflicts++
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PERSISTENT_CONFLICT, Surface: boardpb.Surface_SURFACE_KV, Key: o.Key,
-		Version: x.Entry(o.Key).GetVersion(), PriorVersion: o.Version, To: orchestratorRole})
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Version: x.Entry(o.Key).GetVersion()}
+		Version: x.Key(o.Key).NewestVersion(), PriorVersion: o.Version, To: orchestratorRole})
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Version: x.Key(o.Key).NewestVersion()}
 }

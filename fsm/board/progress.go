@@ -34,7 +34,7 @@ func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
 		return out, nil
 	}
 	finder := newStuckFinder(b)
-	b.Leases(p.Prefix(), func(key string, l *boardpb.Lease) bool {
+	b.PeekLeases(p.Prefix(), func(key string, l *boardpb.Lease) bool {
 		if !p.Match(key) {
 			return strings.HasPrefix(key, p.Prefix())
 		}
@@ -43,11 +43,11 @@ func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
 			return true
 		}
 		cause := finder.cause(l)
-		if cause != nil && cause != l {
+		if cause != nil && cause.Key != key {
 			out.Stuck++
 		}
-		if cause != nil && len(out.Parked) < parkedShown && !slices.Contains(out.Parked, cause) {
-			out.Parked = append(out.Parked, cause)
+		if cause != nil && len(out.Parked) < parkedShown && !slices.ContainsFunc(out.Parked, func(shown *boardpb.Lease) bool { return shown.Key == cause.Key }) {
+			out.Parked = append(out.Parked, state.CloneLease(cause))
 		}
 		return true
 	})
@@ -97,7 +97,7 @@ func Results(b *state.Board, pattern string, limit uint32, after string) (items 
 func finished(b *state.Board, l *boardpb.Lease) Finished {
 	item := Finished{Lease: l, Input: inputOf(l, b.Key(l.Key)), Result: b.EntryByRef(l.ResultRef)}
 	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil
-	if item.Input == item.Result {
+	if item.Input.GetKey() == item.Result.GetKey() && item.Input.GetVersion() == item.Result.GetVersion() {
 		item.Input = nil // it was claimed without having been posted
 	}
 	return item

@@ -91,9 +91,12 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 		return
 	}
 	needed := false
-	for _, e := range p.x.Key(key).SinceDelete() {
+	var e boardpb.Entry
+	versions := p.x.Key(key).SinceDelete()
+	for i := range versions.Len() {
+		versions.Read(i, &e)
 		itemState := done
-		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Entry(l.Key).GetDeleted()) {
+		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {
 			itemState, needed = l.State, needed || p.isNeeded(l)
 		}
 		if itemState != o.State {
@@ -127,7 +130,7 @@ func (p purger) remove(key string) {
 	}
 	ev := p.x.NewEvent()
 	ev.Kind, ev.Surface, ev.Key, ev.Reason = boardpb.Kind_KIND_DELETE, boardpb.Surface_SURFACE_KV, key, reasonPurged
-	ev.PriorVersion = p.x.Entry(key).GetVersion()
+	ev.PriorVersion = p.x.Key(key).NewestVersion()
 	ev.Version = p.x.Remove(key)
 	p.x.Emit(ev)
 }
@@ -149,8 +152,8 @@ func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
 	stays := func(e *boardpb.Entry) bool { return e.Keep || e.ForClaim.GetKey() != l.Key }
 	for _, ref := range refs {
 		key, _, _ := strings.Cut(ref, "@")
-		if key != l.Key && live(x.Entry(key)) && isOwned(x.Space(key)) && !slices.Contains(keys, key) &&
-			!slices.ContainsFunc(x.Key(key).SinceDelete(), stays) {
+		if key != l.Key && x.Key(key).Live() && isOwned(x.Space(key)) && !slices.Contains(keys, key) &&
+			!x.Key(key).SinceDelete().Any(stays) {
 			keys = append(keys, key)
 		}
 	}

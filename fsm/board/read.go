@@ -39,7 +39,7 @@ func Get(b *state.Board, key string) (*boardpb.Entry, uint64, *boardpb.Lease, bo
 	}
 	lease := shown(b, b.Lease(key))
 	k := b.Key(key)
-	if k == nil || k.Newest().Deleted {
+	if !k.Live() {
 		return nil, 0, lease, space.Mode, missing(b, key, k, lease)
 	}
 	return k.Newest(), itemCount(space, k), lease, space.Mode, nil
@@ -73,7 +73,7 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 		r.Message = fmt.Sprintf("%s was not written in execution %+q", key, clip(execution))
 	}
 	if k != nil {
-		r.Version = k.Newest().Version
+		r.Version = k.NewestVersion()
 		r.Message = fmt.Sprintf("%s was deleted at version %d", key, r.Version)
 	}
 	if lease.GetState() == held && !b.Past() {
@@ -94,17 +94,18 @@ func History(b *state.Board, key string, limit uint32, before uint64) (entries [
 	if k == nil {
 		return nil, false, 0, missing(b, key, nil, nil)
 	}
-	versions := k.Versions()
-	oldest = versions[0].Version
+	versions := k.History()
+	oldest = k.OldestVersion()
 	if before > 0 {
-		versions = versions[:k.Find(before)]
+		versions = versions.Slice(0, k.Find(before))
 	}
 	page := newPage(limit, historyDefault, historyMax)
-	for i := len(versions) - 1; i >= 0; i-- {
-		if !page.fits(proto.Size(versions[i])) {
+	for i := versions.Len() - 1; i >= 0; i-- {
+		e := versions.At(i)
+		if !page.fits(proto.Size(e)) {
 			return entries, true, oldest, nil
 		}
-		entries = append(entries, versions[i])
+		entries = append(entries, e)
 	}
 	return entries, false, oldest, nil
 }
@@ -146,7 +147,7 @@ func ListUnder(b *state.Board, prefix string, limit uint32, after string) (items
 		return nil, "", checkAfter(state.CheckKey(after))
 	}
 	page := newPage(limit, listDefault, listMax)
-	if k := b.Key(key); k != nil && !k.Newest().Deleted && after < key && page.fits(0) {
+	if k := b.Key(key); k.Live() && after < key && page.fits(0) {
 		items = append(items, Item{k.Newest(), itemCount(b.Schema().Find(key), k)})
 	}
 	if none {
@@ -163,12 +164,12 @@ func listed(b *state.Board, page *page, p state.Pattern, after string) (items []
 		if !strings.HasPrefix(key, p.Prefix()) {
 			return false
 		}
-		if scanned++; scanned > scanMost || p.Match(key) && !k.Newest().Deleted && !page.fits(0) {
+		if scanned++; scanned > scanMost || p.Match(key) && k.Live() && !page.fits(0) {
 			next = last
 			return false
 		}
 		last = key
-		if p.Match(key) && !k.Newest().Deleted {
+		if p.Match(key) && k.Live() {
 			items = append(items, Item{k.Newest(), itemCount(b.Schema().Find(key), k)})
 		}
 		return true
@@ -272,14 +273,15 @@ func (d *dumper) leasesOnly(from, to string) (all bool) {
 
 // items takes what a key holds now, behind one of its versions.
 func (d *dumper) items(key string, k *state.Key, version uint64) (all bool) {
-	current := Current(d.b, key, k)
-	if len(current) == 0 {
+	current := k.Items(d.b.Schema().Find(key))
+	if current.Len() == 0 {
 		return d.take(false, 0)
 	}
 	if version > 0 {
-		current = current[state.FindVersion(current, version+1):]
+		current = current.Slice(current.Find(version+1), current.Len())
 	}
-	for _, e := range current {
+	for i := range current.Len() {
+		e := current.At(i)
 		if !d.take(true, proto.Size(e)) {
 			if version > 0 {
 				d.next = fmt.Sprintf("%s@%d", key, version)
@@ -359,7 +361,7 @@ func Current(b *state.Board, key string, k *state.Key) []*boardpb.Entry {
 }
 
 func itemCount(space *state.Space, k *state.Key) uint64 {
-	return uint64(len(k.Current(space)))
+	return uint64(k.Items(space).Len())
 }
 
 // readSpace returns the namespace of a key, or why the key cannot be read.

@@ -195,7 +195,7 @@ func neverWas(b *state.Board, ref state.Ref) *boardpb.Result {
 		}
 	default:
 		if k := b.Key(ref.Key); k != nil {
-			newest, was = k.Newest().Version, ref.Number == 0 || k.Was(ref.Number)
+			newest, was = k.NewestVersion(), ref.Number == 0 || k.Was(ref.Number)
 		}
 	}
 	if newest == 0 || ref.Number > newest || !was {

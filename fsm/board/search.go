@@ -60,7 +60,7 @@ func Search(b *state.Board, f SearchFilter) (out Matches, r *boardpb.Result) {
 		switch {
 		case f.OldestFirst:
 			if i, _ := slices.BinarySearchFunc(oldest, l, claimedEarlier); i < page.most {
-				oldest = slices.Insert(oldest[:min(len(oldest), page.most-1)], i, l)
+				oldest = slices.Insert(oldest[:min(len(oldest), page.most-1)], i, state.CloneLease(l))
 			}
 		case key <= f.After, out.Next != "":
 		default:
@@ -129,10 +129,10 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 	case s.status != 0:
 		s.b.ItemsWithStatus(s.status, from, item)
 	case s.Status != "" || s.Holder != "":
-		s.b.Leases(from, item)
+		s.b.PeekLeases(from, item)
 	default:
 		s.b.Keys(from, func(key string, k *state.Key) bool {
-			matches := !k.Newest().Deleted && s.pattern.Match(key) &&
+			matches := k.Live() && s.pattern.Match(key) &&
 				(s.Text == "" || s.hasText(key, k) || s.contains(s.b.Lease(key).GetReason()))
 			return strings.HasPrefix(key, prefix) && (!matches || each(key, nil))
 		})
@@ -152,9 +152,13 @@ func retrying(l *boardpb.Lease) bool {
 func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }
 
 func (s *search) hasText(key string, k *state.Key) bool {
-	return s.contains(key) || k != nil && slices.ContainsFunc(k.Versions(), func(e *boardpb.Entry) bool {
-		return s.contains(string(e.Value)) || s.contains(e.Summary) || s.containsEscaped(e.Value)
-	})
+	found := s.contains(key)
+	var e boardpb.Entry
+	for i := 0; !found && k != nil && i < k.History().Len(); i++ {
+		k.History().Read(i, &e)
+		found = s.contains(string(e.Value)) || s.contains(e.Summary) || s.containsEscaped(e.Value)
+	}
+	return found
 }
 
 // containsEscaped looks at the decoded strings of a value, since many encoders write é as \u00e9.
@@ -175,7 +179,7 @@ func (s *search) containsEscaped(value []byte) bool {
 func (s *search) match(key string) Match {
 	l := s.b.Lease(key)
 	m := Match{Key: key, LeaseRow: leaseRow(s.b, l), Stalled: s.stalled(l)}
-	if k := s.b.Key(key); k != nil && !k.Newest().Deleted {
+	if k := s.b.Key(key); k.Live() {
 		m.Entry = k.Newest()
 	}
 	return m

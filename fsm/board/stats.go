@@ -182,7 +182,7 @@ func written(b *state.Board, pattern string) (n uint64) {
 	p, _ := state.ParsePattern(pattern)
 	b.Keys(p.Prefix(), func(key string, k *state.Key) bool {
 		if p.Match(key) {
-			n += k.Newest().Version
+			n += k.NewestVersion()
 		}
 		return strings.HasPrefix(key, p.Prefix())
 	})

@@ -113,12 +113,12 @@ func entryOf(b *state.Board, ref state.Ref) (*boardpb.Entry, *boardpb.Result) {
 	if ref.Number > 0 {
 		e = k.Version(ref.Number)
 	}
-	oldest := k.Versions()[0].Version
+	oldest := k.OldestVersion()
 	switch {
 	case e == nil && ref.Number < oldest:
 		return nil, tooOld(ref, oldest)
 	case e == nil:
-		return nil, Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String(), Version: k.Newest().Version})
+		return nil, Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.String(), Version: k.NewestVersion()})
 	case e.Deleted:
 		return nil, missing(b, ref.Key, k, nil)
 	}

@@ -49,7 +49,7 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 		rows = append(rows, whyLease(b, key, shown(b, b.Lease(key)))...)
 		rows = append(rows, whyWaits(b, key)...)
 	}
-	if k != nil && !k.Newest().Deleted {
+	if k.Live() {
 		rows = append(rows, whyMarks(b, k.Newest())...)
 	}
 	for _, by := range b.ConflictCount(key).GetBy() {
@@ -60,7 +60,7 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 }
 
 func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
-	if k == nil || k.Newest().Deleted {
+	if !k.Live() {
 		row := WhyRow{What: "absent", About: "never written", Who: space.Writer}
 		if k != nil {
 			e := k.Newest()

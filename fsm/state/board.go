@@ -41,6 +41,10 @@ type board struct {
 		key   string
 		space *Space
 	}
+	unpacked struct { // the lease that was asked for last, for the same reason
+		from  *packed
+		lease *boardpb.Lease
+	}
 	holdings btree.Set[string]         // loop NUL own-expiry key, of live leases
 	current  order                     // what the keys hold now, by rev
 	authors  authors                   // of those items
@@ -210,9 +214,9 @@ func (b *board) recount() {
 	entryTable.on(b).scan(func(key string, r *Record[*Key]) bool {
 		k, space := r.newest(), b.space(key)
 		for _, e := range currentOf(space, k) {
-			items = append(items, datedItem{e.Rev, b.item(space, e)})
+			items = append(items, datedItem{e.Rev, b.item(space, key, e)})
 		}
-		if k.Newest().Deleted {
+		if k.newest().Deleted {
 			b.followTomb(key, nil, nil)
 		} else {
 			b.count(key, func(c *boardpb.NamespaceCounts) { c.Entries++ })
@@ -226,12 +230,13 @@ func (b *board) recount() {
 		b.cite(messageEntry(r.newest().Message), true)
 		return true
 	})
+	l := new(boardpb.Lease)
 	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		rec := r.newest()
-		l := rec.now
+		rec.now.readLease(l)
 		followStates(b, stateOf{ofLease, key}, nil, rec)
 		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
-		b.indexItem(l)
+		b.indexItem(l, rec.now)
 		b.followNeeds(key, nil, l)
 		b.followTomb(key, nil, nil)
 		return true
@@ -360,13 +365,13 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 		}
 	}
 	entryTable.on(x.b).scan(func(key string, r *Record[*Key]) bool {
-		if !r.newest().Newest().Deleted {
+		if !r.newest().newest().Deleted {
 			check(key)
 		}
 		return true
 	})
 	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
-		l := r.newest().now
+		l := r.newest().now.lease()
 		if _, lock := PhaseOf(key); lock {
 			return true // a phase is in no namespace
 		}

@@ -86,13 +86,13 @@ func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	var oldTotal, newTotal Sum
 	var wasLive, isLive bool
 	if old != nil {
-		oldTotal, wasLive = old.total, !old.Newest().Deleted
+		oldTotal, wasLive = old.total, !old.newest().Deleted
 	}
 	if ch.drop {
 		entryTable.on(b).drop(at, ch.key)
 	} else {
-		newTotal, isLive = ch.v.total, !ch.v.Newest().Deleted
-		entryTable.on(b).put(at, ch.key, ch.v, Sum{})
+		newTotal, isLive = ch.v.total, !ch.v.newest().Deleted
+		b.putKey(at, ch.key, ch.v)
 	}
 	if !isLive {
 		delete(b.same, ch.key)
@@ -101,7 +101,7 @@ func (x *Txn) commitKey(at uint64, ch *stagedChange[*Key]) {
 	b.followCurrent(at, ch.key, old, ch.v)
 	b.followCites(old, ch.v)
 	if !wasLive || !isLive {
-		b.followTomb(ch.key, old, b.lease(ch.key))
+		b.followTomb(ch.key, old, b.packedLease(ch.key))
 	}
 	x.account(oldTotal, newTotal)
 	if wasLive != isLive {
@@ -123,7 +123,7 @@ func (b *board) setLike(key string) bool {
 func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	b := x.b
 	rec, _ := leaseTable.on(b).get(key)
-	old := rec.current()
+	old := b.lease(key)
 	if old != nil {
 		x.s.forgetLease(b, old)
 		b.unindexItem(old)
@@ -135,12 +135,12 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 		next = x.nextLease(rec, l)
 		leaseTable.on(b).put(at, key, next, Sum{})
 		x.s.rememberLease(b, l)
-		b.indexItem(l)
+		b.indexItem(l, next.now)
 	}
 	b.followNeeds(key, old, l)
 	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
-	b.followTomb(key, oldKeyOf(b, key), old)
+	b.followTomb(key, oldKeyOf(b, key), rec.current())
 	if old.Status() != l.Status() {
 		b.count(key, func(c *boardpb.NamespaceCounts) {
 			countLease(c, old, -1)
@@ -277,20 +277,24 @@ func liveNonce(l *boardpb.Loop) string {
 }
 
 func (x *Txn) commitKept(at uint64) {
-	for i := range keptTable.staged(x).list {
-		ch := &keptTable.staged(x).list[i]
-		if old, ok := keptTable.on(x.b).get(ch.key); ok {
-			x.b.idem.follow(old, -1)
+	t := keptTable.on(x.b)
+	for _, ch := range keptTable.staged(x).list {
+		if old, ok := t.get(ch.key); ok {
+			var k boardpb.Kept
+			old.readKept(&k)
+			x.b.idem.follow(&k, -1)
 		}
-		if !ch.drop {
-			x.b.idem.follow(ch.v, +1)
+		if ch.drop {
+			x.account(t.drop(at, ch.key), Sum{})
+			continue
 		}
+		x.b.idem.follow(ch.v, +1)
+		p := x.s.enc.packKept(x.b.name, ch.v)
+		if planted.Bug("M6") { // as of windows
+			p.sum = Sum{}
+		}
+		x.account(t.put(at, ch.key, p, p.sum), p.sum)
 	}
-	hash := (*encoder).kept
-	if planted.Bug("M6") { // as of windows
-		hash = func(*encoder, string, *boardpb.Kept) Sum { return Sum{} }
-	}
-	commitPlain(x, at, keptTable, hash)
 }
 
 // follow keeps the order and the counts of idempotency keys; a loop's window has neither.

@@ -27,13 +27,15 @@ func (s Sum) Bytes() [16]byte {
 // of its number, integers as varints and texts with their length: the golden vectors
 // in the tests pin it.
 type encoder struct {
-	b     []byte
-	meter *meter
+	b      []byte
+	header int // how much of b is the kind and the board
+	meter  *meter
 }
 
 func (e *encoder) start(kind byte, board string) {
 	e.b = append(e.b[:0], kind)
 	e.str(board)
+	e.header = len(e.b)
 }
 
 func (e *encoder) u64(v uint64)   { e.b = binary.AppendUvarint(e.b, v) }
@@ -214,6 +216,18 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 func (e *encoder) kept(board string, v *boardpb.Kept) Sum {
 	e.start('K', board)
 	e.str(v.Id)
+	return e.keptBehindID(v)
+}
+
+// answer is kept under an AnswerID, which it writes without making a string of it.
+func (e *encoder) answer(board, loop string, seq uint64, v *boardpb.Kept) Sum {
+	e.start('K', board)
+	e.u64(uint64(len(loop) + 17))
+	e.b = appendAnswerID(e.b, loop, seq)
+	return e.keptBehindID(v)
+}
+
+func (e *encoder) keptBehindID(v *boardpb.Kept) Sum {
 	e.bytes(v.BodyHash)
 	e.u64(uint64(v.Outcome))
 	e.u64(uint64(v.Code))

@@ -482,10 +482,13 @@ func TestWhatIsKeptAsTextIsReadAsItWasWritten(t *testing.T) {
 	kept, event := &boardpb.Kept{}, &boardpb.Event{}
 	reads("kept", kept, func() proto.Message {
 		e.kept("default", kept)
-		return readKept(e.record())
+		return readKept(e.written())
 	})
 	reads("event", event, func() proto.Message {
 		e.event("default", event)
 		return readEvent(e.written())
 	})
+	entry, lease := &boardpb.Entry{}, &boardpb.Lease{}
+	reads("entry", entry, func() proto.Message { return e.packEntry("default", entry).entry() })
+	reads("lease", lease, func() proto.Message { return e.packLease("default", lease).lease() })
 }

@@ -94,8 +94,7 @@ func (b *eventBlock) write(at uint64, ev []byte) (end uint32) {
 	room := *b.text.Load()
 	text := append(room[:b.end(at)], ev...)
 	if cap(text) != cap(room) {
-		room = text[:cap(text)]
-		b.text.Store(&room)
+		b.text.Store(new(text[:cap(text)]))
 	}
 	return uint32(len(text))
 }
@@ -108,6 +107,8 @@ func (b *eventBlock) end(at uint64) uint32 {
 	return b.put[at-1].end
 }
 
+func (b *eventBlock) textAt(i uint64) []byte { return (*b.text.Load())[b.end(i):b.put[i].end] }
+
 func (b *eventBlock) at(i uint64) *boardpb.Event {
 	read := b.read.Load()
 	if read != nil {
@@ -115,7 +116,7 @@ func (b *eventBlock) at(i uint64) *boardpb.Event {
 			return ev
 		}
 	}
-	ev := readEvent((*b.text.Load())[b.end(i):b.put[i].end])
+	ev := readEvent(b.textAt(i))
 	if read != nil && !(*read)[i].CompareAndSwap(nil, ev) {
 		return (*read)[i].Load() // all have the same
 	}
@@ -156,4 +157,10 @@ func (l *eventLog) seek(rev uint64, sub uint32) uint64 {
 		return put.rev > rev || put.rev == rev && put.sub >= sub
 	})
 	return l.first + uint64(n)
+}
+
+func (l *eventLog) export(kind recordKind, out *exporter) {
+	for o := l.first; o < l.next && out.err == nil; o++ {
+		out.putText(kind, l.block(o).textAt(o%blockSize))
+	}
 }

@@ -105,13 +105,14 @@ func (b *Board) Ended() bool { return b.execution != "" && b.execution != b.Exec
 
 // within are the versions of a key that the execution wrote, or nil.
 func (b *Board) within(k *Key) *Key {
-	if b.execution == "" || k == nil || k.missed != nil {
+	if b.execution == "" || k == nil || k.unreached() {
 		return k
 	}
 	n := &Key{}
-	for i, e := range k.versions {
-		if e.Execution == b.execution {
-			n.add(e, k.sums[i])
+	var e boardpb.Entry
+	for _, p := range k.versions {
+		if p.readEntry(&e); e.Execution == b.execution {
+			n.add(p)
 		}
 	}
 	if len(n.versions) == 0 {

@@ -47,7 +47,7 @@ func (s *executionScope) trimmedKey(k *Key) *Key {
 	if oldest.First || !s.ran || oldest.Rev < s.began {
 		return nil
 	}
-	return unreachedKey(oldest, func() { s.miss(oldest.Key, oldest.Rev) })
+	return unreachedKey(oldest, func() { s.miss(oldest.key(), oldest.Rev) })
 }
 
 // checkPastPhases fails the read if the ended execution left a wanted phase that has been dropped.

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"strings"
+
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -19,8 +21,8 @@ var floorTable = new(plainTable[*boardpb.Floor]) // constant: by key; only a for
 func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64) {
 	src := s.ForkSource(source)
 	then := src.At(rev)
-	then.Keys("", func(_ string, k *Key) bool { k.Newest(); return true })
-	then.Leases("", func(string, *boardpb.Lease) bool { return true })
+	then.Keys("", func(_ string, k *Key) bool { k.newest(); return true })
+	then.PeekLeases("", func(string, *boardpb.Lease) bool { return true })
 	then.Phases("", func(id string, p *boardpb.Phase) bool { then.PhaseData(id, p.Version); return true })
 	then.PhaseConflicts(func(*boardpb.PhaseConflict) bool { return true })
 	then.Files()
@@ -74,13 +76,17 @@ func (f *forking) carry(field protoreflect.Name, v proto.Message, bytes uint64) 
 
 func (f *forking) keys() {
 	b := f.b
-	f.then.Keys("", func(_ string, k *Key) bool {
-		b.sum = b.sum.plus(b.loadKey(&f.s.enc, k.versions))
-		for _, e := range k.versions {
+	var e boardpb.Entry
+	f.then.Keys("", func(key string, k *Key) bool {
+		copies := make([]*packed, len(k.versions)) // a digest covers the name of the board
+		for i, p := range k.versions {
 			b.meter.spend(1)
-			b.head.liveBytes += EntryBytes(e)
+			p.readEntry(&e)
+			copies[i] = f.s.enc.packEntry(b.name, &e)
+			b.head.liveBytes += EntryBytes(&e)
 		}
-		if !k.Newest().Deleted {
+		b.sum = b.sum.plus(b.loadKey(key, copies))
+		if !k.newest().Deleted {
 			b.head.keys++
 		}
 		return true
@@ -88,16 +94,21 @@ func (f *forking) keys() {
 }
 
 func (f *forking) leases() {
+	b := f.b
+	var l boardpb.Lease
 	leaseTable.walk(f.then, func(rec *leaseRecord) bool {
-		bytes := uint64(leaseOverhead)
-		for _, l := range rec.all() {
-			if l.Rev > f.then.Rev() {
+		var copies []*packed
+		for _, p := range rec.all() {
+			if p.Rev > f.then.Rev() {
 				break
 			}
-			f.carry("lease", l, bytes)
-			bytes = pastOverhead
+			p.readLease(&l)
+			copies = append(copies, f.s.enc.packLease(b.name, &l))
 		}
-		f.b.head.liveBytes += NeedsBytes(f.b.lease(rec.now.Key).GetNeeds())
+		if len(copies) > 0 {
+			b.sum = b.sum.plus(f.s.loadLease(b, strings.Clone(l.Key), copies))
+			b.head.liveBytes += leaseOverhead + pastOverhead*uint64(len(copies)-1) + NeedsBytes(l.Needs)
+		}
 		return true
 	})
 }
@@ -126,7 +137,7 @@ func (f *forking) phases() {
 		rec, _ := phaseTable.in(f.then.published).get(p.Id, f.then.at)
 		for _, was := range rec.past.versions {
 			if was.States < p.States {
-				f.carry("phase_state", was, pastOverhead)
+				f.carry("phase_state", was.Phase, pastOverhead)
 			}
 		}
 		return true
@@ -137,7 +148,7 @@ func (f *forking) phaseData() {
 	phaseDataTable.walk(f.then, func(data *dataRecord) bool {
 		for _, d := range data.versions {
 			if d.Rev <= f.then.Rev() {
-				f.carry("phase_data", d, PhaseBytes(d))
+				f.carry("phase_data", d.PhaseData, PhaseBytes(d.PhaseData))
 			}
 		}
 		return true
@@ -159,6 +170,7 @@ func (f *forking) executions() {
 // shows, how far it got.
 func (s *State) inheritFloors(b *board, src *Board) {
 	raise := func(key string, version, generation uint64) {
+		key = strings.Clone(key) // it may be a part of a record of the source
 		f, _ := floorTable.on(b).get(key)
 		next := &boardpb.Floor{Key: key, Version: max(version, f.GetVersion()), Generation: max(generation, f.GetGeneration())}
 		if b.reached(key) < next.Version && next.Version > f.GetVersion() ||
@@ -168,10 +180,10 @@ func (s *State) inheritFloors(b *board, src *Board) {
 		}
 	}
 	floorTable.walk(src, func(f *boardpb.Floor) bool { raise(f.Key, f.Version, f.Generation); return true })
-	entryTable.walk(src, func(k *Key) bool { raise(k.Newest().Key, k.Newest().Version, 0); return true })
+	entryTable.walk(src, func(k *Key) bool { raise(k.newest().key(), k.newest().Version, 0); return true })
 	phaseTable.walk(src, func(p *phaseRecord) bool { raise(PhaseKey(p.now.Id), p.now.Version, 0); return true })
 	raise(messagePrefix, src.LastMessage(), 0)
-	leaseTable.walk(src, func(l *leaseRecord) bool { raise(l.now.Key, 0, l.now.Generation); return true })
+	leaseTable.walk(src, func(l *leaseRecord) bool { raise(l.now.key(), 0, l.now.lease().Generation); return true })
 	fileChangeTable.walk(src, func(c *boardpb.FileChange) bool {
 		if b.reached(FileKey(c.File)) > 0 {
 			raise(FileKey(c.File), c.Version, 0)
@@ -194,7 +206,7 @@ func (b *board) reached(key string) uint64 {
 		return f.GetVersion()
 	}
 	if k, ok := entryTable.on(b).get(key); ok {
-		return k.Newest().Version
+		return k.newest().Version
 	}
 	return 0
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
@@ -12,9 +13,14 @@ import (
 // Export calls each for every record the View shows, in an order that Loader takes. Each
 // must not keep the record.
 func (v *View) Export(each func(*boardpb.SnapshotRecord) error) error {
+	return v.ExportPages(each, nil)
+}
+
+// ExportPages is Export, but it gives the records that are stored as bytes to pages, which must not keep them.
+func (v *View) ExportPages(each func(*boardpb.SnapshotRecord) error, pages func([]byte) error) error {
 	var err error
 	v.boards.Scan(func(_ string, b *published) bool { // the cluster's first: its name is ""
-		err = b.export(each)
+		err = b.exportPages(each, pages)
 		return err == nil
 	})
 	if err == nil {
@@ -33,56 +39,48 @@ func (v *View) Export(each func(*boardpb.SnapshotRecord) error) error {
 	return nil
 }
 
-func (p *published) export(each func(*boardpb.SnapshotRecord) error) (err error) {
-	put := func(r *boardpb.SnapshotRecord) bool {
-		r.Board = p.name
-		err = each(r)
-		return err == nil
-	}
-	put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Head{Head: p.headRecord()}})
+func (p *published) export(each func(*boardpb.SnapshotRecord) error) error {
+	return p.exportPages(each, nil)
+}
+
+func (p *published) exportPages(each func(*boardpb.SnapshotRecord) error, pages func([]byte) error) error {
+	out := &exporter{board: p.name, each: each, pages: pages}
+	out.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Head{Head: p.headRecord()}})
 	for _, t := range tables {
-		if err != nil || !t.describe().export(p, put) {
-			return err
+		if out.err != nil || !t.describe().export(p, out) {
+			return out.err
 		}
 	}
-	for _, log := range []*eventLog{&p.changes, &p.notes} {
-		for o := log.first; o < log.next && err == nil; o++ {
-			put(&boardpb.SnapshotRecord{Note: log == &p.notes, Record: &boardpb.SnapshotRecord_Event{Event: log.at(o)}})
-		}
-	}
-	return err
+	p.changes.export(kindChange, out)
+	p.notes.export(kindNote, out)
+	out.flush()
+	return out.err
 }
 
-func exportKeys(p *published, put putRecord) bool {
-	return entryTable.all(p, func(rec *Key) bool {
-		return !slices.ContainsFunc(rec.versions, func(v *boardpb.Entry) bool {
-			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Entry{Entry: v}})
-		})
-	})
+func exportKeys(p *published, out *exporter) bool {
+	return entryTable.all(p, func(rec *Key) bool { return out.putPacked(kindEntry, rec.versions...) })
 }
 
-func exportLeases(p *published, put putRecord) bool {
+func exportLeases(p *published, out *exporter) bool {
 	return leaseTable.all(p, func(rec *leaseRecord) bool {
-		return !slices.ContainsFunc(rec.all(), func(v *boardpb.Lease) bool {
-			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Lease{Lease: v}})
-		})
+		return out.putPacked(kindLease, rec.past.versions...) && out.putPacked(kindLease, rec.now)
 	})
 }
 
-func exportPhases(p *published, put putRecord) bool {
+func exportPhases(p *published, out *exporter) bool {
 	return phaseTable.all(p, func(rec *phaseRecord) bool {
-		return put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Phase{Phase: rec.now}})
+		return out.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Phase{Phase: rec.now.Phase}})
 	}) && phaseTable.all(p, func(rec *phaseRecord) bool {
-		return !slices.ContainsFunc(rec.past.versions, func(v *boardpb.Phase) bool {
-			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseState{PhaseState: v}})
+		return !slices.ContainsFunc(rec.past.versions, func(v hashedPhase) bool {
+			return !out.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseState{PhaseState: v.Phase}})
 		})
 	})
 }
 
-func exportPhaseData(p *published, put putRecord) bool {
+func exportPhaseData(p *published, out *exporter) bool {
 	return phaseDataTable.all(p, func(rec *dataRecord) bool {
-		return !slices.ContainsFunc(rec.versions, func(v *boardpb.PhaseData) bool {
-			return !put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseData{PhaseData: v}})
+		return !slices.ContainsFunc(rec.versions, func(v hashedData) bool {
+			return !out.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_PhaseData{PhaseData: v.PhaseData}})
 		})
 	})
 }
@@ -115,10 +113,11 @@ func (c *Counters) message() *boardpb.Counters {
 
 // Loader builds a state from the records of a snapshot.
 type Loader struct {
-	s       *State
-	seen    map[string]bool
-	last    *board           // of the record before
-	entries []*boardpb.Entry // of one key of it, which are not in the state yet: see settle
+	s        *State
+	seen     map[string]bool
+	last     *board     // of the record before
+	gathered []*packed  // of one key of it, which are not in the state yet: see settle
+	kind     recordKind // of those
 
 	forkSource *Loader
 }
@@ -140,39 +139,47 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 	if h := r.GetHead(); h != nil {
 		return l.loadHead(h)
 	}
-	s, b, entry := l.s, l.last, r.GetEntry()
-	if b == nil || b.name != r.Board {
-		if !l.seen[r.Board] {
-			return fmt.Errorf("a record of board %q before its head", r.Board)
-		}
-		l.settle()
-		b = s.boards[r.Board]
-		l.last = b
+	if err := l.enter(r.Board); err != nil {
+		return err
 	}
-	if len(l.entries) > 0 && l.entries[0].Key != entry.GetKey() {
-		l.settle()
-	}
-	e := &s.enc
-	var sum Sum
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Entry:
-		l.entries = append(l.entries, entry)
-		return nil
+		l.gather(kindEntry, l.s.enc.packEntry(r.Board, v.Entry))
+	case *boardpb.SnapshotRecord_Lease:
+		l.gather(kindLease, l.s.enc.packLease(r.Board, v.Lease))
 	case *boardpb.SnapshotRecord_Event:
-		log := &b.changes
-		if r.Note {
-			log = &b.notes
-		}
-		sum = log.append(e, b.name, v.Event)
+		l.loadEvent(v.Event, r.Note)
 	default:
 		t := tableByArm[r.ProtoReflect().WhichOneof(recordArms)]
 		if t == nil {
 			return fmt.Errorf("a record of a kind this binary does not know (%T): upgrade this node", r.Record)
 		}
-		sum = t.load(s, b, r)
+		l.settle()
+		l.account(t.load(l.s, l.last, r))
 	}
-	b.sum, s.sum = b.sum.plus(sum), s.sum.plus(sum)
 	return nil
+}
+
+// enter makes a board the one that the next records belong to.
+func (l *Loader) enter(board string) error {
+	if l.last == nil || l.last.name != board {
+		if !l.seen[board] {
+			return fmt.Errorf("a record of board %q before its head", board)
+		}
+		l.settle()
+		l.last = l.s.boards[board]
+	}
+	return nil
+}
+
+func (l *Loader) account(sum Sum) { l.last.sum, l.s.sum = l.last.sum.plus(sum), l.s.sum.plus(sum) }
+
+func (l *Loader) loadEvent(ev *boardpb.Event, note bool) {
+	log := &l.last.changes
+	if note {
+		log = &l.last.notes
+	}
+	l.account(log.append(&l.s.enc, l.last.name, ev))
 }
 
 func loadLoop(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
@@ -201,19 +208,19 @@ func loadWait(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 func loadPhase(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	if was := r.GetPhaseState(); was != nil {
 		sum := s.enc.phaseState(b.name, s.enc.phase(b.name, was))
-		loaded(phaseTable.on(b), was.Id).past.push(was, sum)
+		loaded(phaseTable.on(b), was.Id).past.push(hashedPhase{was, sum})
 		return sum
 	}
 	p := r.GetPhase()
 	sum := s.enc.phase(b.name, p)
-	phaseTable.on(b).put(0, p.Id, &phaseRecord{now: p, nowSum: sum}, Sum{})
+	phaseTable.on(b).put(0, p.Id, &phaseRecord{now: hashedPhase{p, sum}}, Sum{})
 	return sum
 }
 
 func loadPhaseData(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	d := r.GetPhaseData()
 	sum := s.enc.phaseData(b.name, d)
-	loaded(phaseDataTable.on(b), d.Phase).push(d, sum)
+	loaded(phaseDataTable.on(b), d.Phase).push(hashedData{d, sum})
 	return sum
 }
 
@@ -259,32 +266,40 @@ func (l *Loader) loadHead(h *boardpb.BoardHead) error {
 	return nil
 }
 
-// settle makes a record of the entries that were gathered: those of a key come together, and how many
+// gather takes a version of a key or a state of its lease.
+func (l *Loader) gather(kind recordKind, p *packed) {
+	if len(l.gathered) > 0 && (l.kind != kind || l.gathered[0].key() != p.key()) {
+		l.settle()
+	}
+	l.kind, l.gathered = kind, append(l.gathered, p)
+}
+
+// settle makes a record of what was gathered: the parts of a key come together, and how many
 // they are is known when something else follows.
 func (l *Loader) settle() {
-	if len(l.entries) == 0 {
+	if len(l.gathered) == 0 {
 		return
 	}
-	sum := l.last.loadKey(&l.s.enc, l.entries)
-	l.last.sum, l.s.sum = l.last.sum.plus(sum), l.s.sum.plus(sum)
-	clear(l.entries)
-	l.entries = l.entries[:0]
+	if key := strings.Clone(l.gathered[0].key()); l.kind == kindEntry {
+		l.account(l.last.loadKey(key, l.gathered))
+	} else {
+		l.account(l.s.loadLease(l.last, key, l.gathered))
+	}
+	clear(l.gathered)
+	l.gathered = l.gathered[:0]
 }
 
 // loadKey adds versions of one key, oldest first.
-func (b *board) loadKey(e *encoder, versions []*boardpb.Entry) (sum Sum) {
-	key := versions[0].Key
+func (b *board) loadKey(key string, versions []*packed) (sum Sum) {
 	old, _ := entryTable.on(b).get(key) // of a forged file: there they may be anywhere
 	k := newKey(old)
-	if len(versions) > 1 {
-		k.versions, k.sums = slices.Grow(k.versions, len(versions)), slices.Grow(k.sums, len(versions))
+	k.versions = slices.Grow(k.versions, len(versions))
+	for i, v := range versions {
+		b.meter.spendLittle(i)
+		k.add(v)
+		sum = sum.plus(v.sum)
 	}
-	for _, v := range versions {
-		one := e.entry(b.name, v)
-		k.add(v, one)
-		sum = sum.plus(one)
-	}
-	entryTable.on(b).put(0, key, k, Sum{})
+	b.putKey(0, key, k)
 	return sum
 }
 
@@ -298,17 +313,21 @@ func loaded[V any](t *Table[*V], key string) *V {
 	return v
 }
 
-// loadLease adds one state of a lease; those of a key come together, oldest first.
-func loadLease(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
-	l := r.GetLease()
-	sum := s.enc.lease(b.name, l)
-	rec := loaded(leaseTable.on(b), l.Key)
+// loadLease adds states of one lease, oldest first.
+func (s *State) loadLease(b *board, key string, states []*packed) (sum Sum) {
+	rec := loaded(leaseTable.on(b), key)
 	if rec.now != nil {
-		s.forgetLease(b, rec.now)
-		rec.past.push(rec.now, rec.nowSum)
+		s.forgetLease(b, rec.now.lease())
 	}
-	rec.now, rec.nowSum = l, sum
-	s.rememberLease(b, l)
+	for _, p := range states {
+		if rec.now != nil {
+			rec.past.push(rec.now)
+		}
+		rec.now, sum = p, sum.plus(p.sum)
+	}
+	var l boardpb.Lease
+	rec.now.readLease(&l)
+	s.rememberLease(b, &l)
 	return sum
 }
 

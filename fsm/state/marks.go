@@ -59,7 +59,7 @@ func (b *board) followMark(ref string) {
 	needed := false
 	if at, why := ParseRef(ref); why == "" {
 		k, _ := entryTable.on(b).get(at.Key)
-		needed = at.Kind == RefMessage || k != nil && k.Version(at.Number) != nil // messages stay
+		needed = at.Kind == RefMessage || k.Retains(at.Number) // messages stay
 	}
 	from := ref + "\x00"
 	b.citing.Ascend(from, func(at string) bool {
@@ -105,14 +105,14 @@ func (b *board) followCites(old, k *Key) {
 	}
 	known := uint64(0)
 	if old != nil {
-		known = old.Newest().Version
+		known = old.newest().Version
 		for _, e := range old.versions {
 			if e.Version >= oldest {
 				break
 			}
-			b.cite(e, false)
+			b.citePacked(e, false)
 			if markTable.on(b).len() > 0 {
-				b.followMark(EntryRef(e))
+				b.followMark(EntryRef(e.entry()))
 			}
 		}
 	}
@@ -120,7 +120,15 @@ func (b *board) followCites(old, k *Key) {
 		return
 	}
 	for i := len(k.versions) - 1; i >= 0 && k.versions[i].Version > known; i-- {
-		b.cite(k.versions[i], true)
+		b.citePacked(k.versions[i], true)
+	}
+}
+
+func (b *board) citePacked(e *packed, on bool) {
+	if e.cites {
+		b.cite(e.entry(), on)
+	} else {
+		b.meter.spend(1)
 	}
 }
 

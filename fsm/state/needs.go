@@ -123,7 +123,7 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		return true
 	})
 	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
-		if l := r.newest().now; l.Unmet != unmet[key] || l.Dependents != dependents[key] {
+		if l := r.newest().now.lease(); l.Unmet != unmet[key] || l.Dependents != dependents[key] {
 			each(l, unmet[key], dependents[key])
 		}
 		return true

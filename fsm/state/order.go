@@ -5,8 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/tidwall/btree"
-
-	boardpb "raftboard/fsm/pb"
 )
 
 // itemBlock is how many items a block of an order has room for.
@@ -28,8 +26,8 @@ type orderBlock struct {
 }
 
 type orderItem struct {
-	entry  atomic.Pointer[boardpb.Entry] // set last; nil: none yet, or no View shows it any more
-	gone   atomic.Uint64                 // one more than the log index at which it was replaced; 0: it was not
+	entry  atomic.Pointer[packed] // set last; nil: none yet, or no View shows it any more
+	gone   atomic.Uint64          // one more than the log index at which it was replaced; 0: it was not
 	rev    uint64
 	head   uint64
 	space  int32
@@ -43,9 +41,9 @@ func (i *orderItem) forget() { i.entry.Store(nil) }
 func (o *order) add(c Current) {
 	b := o.last
 	if b == nil || b.n == len(b.items) {
-		b = o.next(c.Entry.Rev)
+		b = o.next(c.stored.Rev)
 	}
-	b.fill(c.Entry, c.Entry.Rev, c.Head, c.Space, c.Author)
+	b.fill(c.stored, c.stored.Rev, c.Head, c.Space, c.Author)
 }
 
 // next begins a block behind the last one, which is full. A rev is in one block: items that are there
@@ -78,7 +76,7 @@ func (o *order) next(rev uint64) *orderBlock {
 	return next
 }
 
-func (b *orderBlock) fill(e *boardpb.Entry, rev, head uint64, space int32, author uint32) {
+func (b *orderBlock) fill(e *packed, rev, head uint64, space int32, author uint32) {
 	i := &b.items[b.n]
 	i.rev, i.head, i.space, i.author = rev, head, space, author
 	i.entry.Store(e)
@@ -95,7 +93,7 @@ func (o *order) put(first uint64, b *orderBlock) {
 }
 
 // remove marks an item as replaced at a log index, and answers the number of its author.
-func (o *order) remove(at uint64, e *boardpb.Entry, g *garbage) (author uint32) {
+func (o *order) remove(at uint64, e *packed, g *garbage) (author uint32) {
 	b := o.last
 	if b == nil || e.Rev < b.items[0].rev {
 		b = nil
@@ -178,7 +176,7 @@ func newest(blocks *btree.Map[uint64, *orderBlock], at, rev uint64, each func(c 
 			if e == nil || item.rev > rev {
 				continue // it came later
 			}
-			if !each(Current{Entry: e, Head: item.head, Space: item.space, Author: item.author}) {
+			if !each(Current{stored: e, Head: item.head, Space: item.space, Author: item.author}) {
 				return false
 			}
 		}

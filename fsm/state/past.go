@@ -65,17 +65,6 @@ func (p *past) miss(rev uint64) {
 	}
 }
 
-// reach notes, when a Key is looked at, that it does not reach back.
-type reach struct {
-	miss func()
-}
-
-func (r *reach) look() {
-	if r != nil {
-		r.miss()
-	}
-}
-
 // key is what a key was at the rev, or nil if it had no record.
 func (p *past) key(k *Key) *Key {
 	p.meter.spend(1)
@@ -88,9 +77,9 @@ func (p *past) key(k *Key) *Key {
 	case n == len(k.versions):
 		return k
 	case n > 0:
-		then := &Key{series: series[*boardpb.Entry]{versions: k.versions[:n:n], sums: k.sums[:n:n]}, deleted: k.deleted}
-		if then.deleted > then.versions[n-1].Version { // only since then
-			then.deleted = lastDeleted(then.versions)
+		then := &Key{series: series[*packed]{versions: k.versions[:n:n]}, marks: &keyMarks{deleted: k.deleted()}}
+		if then.deleted() > then.versions[n-1].Version { // only since then
+			then.marks.deleted = lastDeleted(then.versions)
 		}
 		return then
 	case oldest.First:
@@ -102,12 +91,12 @@ func (p *past) key(k *Key) *Key {
 }
 
 // unreachedKey stands for the dropped versions before oldest. It calls miss when a read looks at it.
-func unreachedKey(oldest *boardpb.Entry, miss func()) *Key {
-	gone := &boardpb.Entry{Key: oldest.Key, Version: oldest.Version - 1, Deleted: true}
-	return &Key{series: series[*boardpb.Entry]{versions: []*boardpb.Entry{gone}}, missed: &reach{miss}}
+func unreachedKey(oldest *packed, miss func()) *Key {
+	gone := new(encoder).packEntry("", &boardpb.Entry{Key: oldest.key(), Version: oldest.Version - 1, Deleted: true})
+	return &Key{series: series[*packed]{versions: []*packed{gone}}, marks: &keyMarks{miss: miss}}
 }
 
-func lastDeleted(versions []*boardpb.Entry) uint64 {
+func lastDeleted(versions []*packed) uint64 {
 	for _, e := range slices.Backward(versions) {
 		if e.Deleted {
 			return e.Version
@@ -126,7 +115,7 @@ func (p *past) keys(each func(key string, k *Key) bool) func(key string, k *Key)
 }
 
 // lease is the state a lease record had at the rev, or nil if there was none.
-func (p *past) lease(rec *leaseRecord) *boardpb.Lease {
+func (p *past) lease(rec *leaseRecord) *packed {
 	p.meter.spend(1)
 	if rec == nil {
 		p.miss(p.forgotten)
@@ -152,22 +141,34 @@ func (p *past) phase(rec *phaseRecord) *boardpb.Phase {
 	v, reached := rec.at(p.rev)
 	switch {
 	case reached:
-		return v
+		return v.Phase
 	case v.States > 1:
 		p.miss(v.Rev)
 	}
 	return nil
 }
 
-func (b *board) lease(key string) *boardpb.Lease {
+func (b *board) packedLease(key string) *packed {
 	rec, _ := leaseTable.on(b).get(key)
 	return rec.current()
+}
+
+// lease is the committed lease of a key, or nil. Two calls may or may not return the same message.
+func (b *board) lease(key string) *boardpb.Lease {
+	p := b.packedLease(key)
+	if p == nil {
+		return nil
+	}
+	if p != b.unpacked.from {
+		b.unpacked.from, b.unpacked.lease = p, p.lease()
+	}
+	return b.unpacked.lease
 }
 
 // leaseUnchanged tells whether this Txn did no more to a lease than give up earlier states.
 func (x *Txn) leaseUnchanged(key string) bool {
 	at := leaseTable.staged(x).lookup(key)
-	return at == nil || at.v == x.b.lease(key)
+	return at == nil || x.trimmedOnly[at.v] || at.v == nil && x.b.packedLease(key) == nil
 }
 
 // pastBytes is what the earlier states of a lease still count for against the board's cap.
@@ -181,11 +182,11 @@ func (x *Txn) pastBytes(key string) uint64 {
 
 // nextLease is a lease record after a change.
 func (x *Txn) nextLease(rec *leaseRecord, l *boardpb.Lease) *leaseRecord {
-	sum := x.s.enc.lease(x.b.name, l)
+	now := x.s.enc.packLease(x.b.name, l)
 	if rec == nil || begunAnew(rec, l) {
-		return &leaseRecord{now: l, nowSum: sum}
+		return &leaseRecord{now: now}
 	}
-	return succeed(x, stateOf{ofLease, l.Key}, rec, rec.nowSum, l, sum)
+	return succeed(x, stateOf{ofLease, l.Key}, rec, rec.now, now)
 }
 
 // begunAnew tells that a Txn gave up a lease record with all of its states, and perhaps began
@@ -198,6 +199,13 @@ func begunAnew(rec *leaseRecord, l *boardpb.Lease) bool {
 func (x *Txn) dropLeaseState(key string, replaced uint64) {
 	rec, _ := leaseTable.on(x.b).get(key)
 	if at := leaseTable.staged(x).lookup(key); at == nil || !begunAnew(rec, at.v) {
-		dropState(x, stateOf{ofLease, key}, leaseTable, replaced)
+		dropState(x, stateOf{ofLease, key}, leaseTable, replaced, func(p *packed) *boardpb.Lease {
+			if x.trimmedOnly == nil {
+				x.trimmedOnly = map[*boardpb.Lease]bool{}
+			}
+			l := p.lease()
+			x.trimmedOnly[l] = true
+			return l
+		})
 	}
 }

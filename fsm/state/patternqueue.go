@@ -53,9 +53,11 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 		}
 	}
 	q := &patternQueue{pattern: p, used: c.clock}
+	l := new(boardpb.Lease)
 	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
 		if p.Match(key) && b.space(key) != nil {
-			q.follow(r.newest().now, +1)
+			r.newest().now.readLease(l)
+			q.follow(l, +1)
 		}
 		return strings.HasPrefix(key, prefix)
 	})

@@ -30,7 +30,7 @@ func (x *Txn) Phase(id string) *boardpb.Phase {
 // PhaseBefore is a phase as it was before this Txn, or nil.
 func (x *Txn) PhaseBefore(id string) *boardpb.Phase {
 	rec, _ := phaseTable.on(x.b).get(id)
-	return rec.current()
+	return rec.current().Phase
 }
 
 // PhaseCount is how many phases the board had before this Txn.
@@ -71,7 +71,7 @@ func dataOf(data *dataRecord, version uint64) *boardpb.PhaseData {
 		return nil
 	}
 	if i := FindVersion(data.versions, version); i < len(data.versions) && data.versions[i].Version == version {
-		return data.versions[i]
+		return data.versions[i].PhaseData
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (x *Txn) PutPhaseData(d *boardpb.PhaseData, modified []string) {
 	d.Author, d.ActingFor, d.Loop = Principal(x.cmd.GetActor()), x.actingBy(), x.cmd.GetLoop()
 	d.TMs, d.WallMs, d.Rev, d.Execution = x.T(), x.Wall(), x.Rev(), x.head.execution
 	next := x.dataCopy(d.Phase)
-	next.push(d, x.s.enc.phaseData(x.b.name, d))
+	next.push(hashedData{d, x.s.enc.phaseData(x.b.name, d)})
 	x.head.liveBytes += PhaseBytes(d)
 	if len(next.versions) > PhaseVersions {
 		x.dropOldestData(next)
@@ -103,7 +103,7 @@ func (x *Txn) dataCopy(phase string) *dataRecord {
 }
 
 func (x *Txn) dropOldestData(data *dataRecord) {
-	x.head.liveBytes -= PhaseBytes(data.versions[0])
+	x.head.liveBytes -= PhaseBytes(data.versions[0].PhaseData)
 	data.dropOldest()
 }
 
@@ -143,9 +143,9 @@ func (x *Txn) commitPhases(at uint64) {
 	for i := range phaseTable.staged(x).list {
 		p := phaseTable.staged(x).list[i].v
 		rec, known := phaseTable.on(b).get(p.Id)
-		next := &phaseRecord{now: p, nowSum: e.phase(b.name, p)}
+		next := &phaseRecord{now: hashedPhase{p, e.phase(b.name, p)}}
 		if known {
-			next = succeed(x, stateOf{ofPhase, p.Id}, rec, e.phaseState(b.name, rec.nowSum), p, next.nowSum)
+			next = succeed(x, stateOf{ofPhase, p.Id}, rec, hashedPhase{rec.now.Phase, e.phaseState(b.name, rec.now.sum)}, next.now)
 		}
 		phaseTable.on(b).put(at, p.Id, next, Sum{})
 		followStates(b, stateOf{ofPhase, p.Id}, rec, next)
@@ -174,7 +174,7 @@ func (b *Board) Phase(id string) *boardpb.Phase {
 	if b.past != nil {
 		return b.past.phase(rec)
 	}
-	return rec.current()
+	return rec.current().Phase
 }
 
 func (b *Board) Phases(from string, each func(id string, p *boardpb.Phase) bool) {
@@ -183,7 +183,7 @@ func (b *Board) Phases(from string, each func(id string, p *boardpb.Phase) bool)
 		return
 	}
 	phaseTable.in(b.published).ascend(from, b.at, func(id string, rec *phaseRecord) bool {
-		p := rec.now
+		p := rec.now.Phase
 		if b.past != nil {
 			p = b.past.phase(rec)
 		}

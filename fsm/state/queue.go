@@ -88,7 +88,7 @@ func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
 }
 
 // indexItem enters a lease record into the orders that depend on the table of namespaces.
-func (b *board) indexItem(l *boardpb.Lease) {
+func (b *board) indexItem(l *boardpb.Lease, stored *packed) {
 	space := b.space(l.Key)
 	if space == nil {
 		return
@@ -99,7 +99,7 @@ func (b *board) indexItem(l *boardpb.Lease) {
 	if space.expires(l) {
 		b.expiring[space.Number].Insert(revKey(l.Rev, l.Key))
 	}
-	b.statuses.add(l)
+	b.statuses.add(stored)
 	b.patterns.follow(l, +1, leaseTable.on(b).len())
 }
 
@@ -125,7 +125,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 	case !old.GetPosted() && x.AtLevel(Level2):
-		l.PostedVersion, l.PostedPos = x.Entry(l.Key).GetVersion(), x.takeQueuePos()
+		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
 			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // that was the item deleted before this one
 		}
@@ -154,11 +154,11 @@ func (x *Txn) takeQueuePos() uint64 {
 // PostedVersion is the version of a key that posted its item. An item from feature level 1 does not
 // record it: there it is the first version since the key was last deleted, or one that is no longer kept.
 func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
-	if !l.GetPosted() || l.PostedVersion > 0 || k == nil || k.Newest().Deleted {
+	if !l.GetPosted() || l.PostedVersion > 0 || k == nil || k.newest().Deleted {
 		return l.GetPostedVersion()
 	}
-	i := k.Find(k.deleted + 1)
-	if i == 0 && !k.versions[0].First && k.versions[0].Generation > 0 {
+	i := k.Find(k.deleted() + 1)
+	if i == 0 && !k.versions[0].First && k.versions[0].entry().Generation > 0 {
 		return k.versions[0].Version - 1 // the oldest one that is left was written by a holder
 	}
 	return k.versions[i].Version

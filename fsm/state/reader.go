@@ -2,77 +2,180 @@ package state
 
 import (
 	"encoding/binary"
+	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
 )
 
 // written is what was just written of a record, without its kind and board: a reader reads it. It holds
 // until the next one is written.
-func (e *encoder) written() []byte {
-	r := reader(e.b[1:])
-	board := r.u64()
-	return r[board:]
+func (e *encoder) written() []byte { return e.b[e.header:] }
+
+// reader reads what an encoder wrote, field by field. It takes any bytes: after the first fault it
+// returns only zeros. Each method for a record sets every field, so a message can be used again.
+type reader struct {
+	b         []byte
+	at        int
+	share     bool // strings point into b, as values always do
+	checkText bool // a string that is not UTF-8 is a fault
+	failed    bool
 }
 
-// record is written, to keep.
-func (e *encoder) record() string { return string(e.written()) }
+func (r *reader) fail()      { r.failed, r.at = true, len(r.b) }
+func (r *reader) more() bool { return r.at < len(r.b) }
 
-// reader reads what an encoder wrote, field by field.
-type reader []byte
-
-func (r *reader) u64() uint64 {
-	v, n := binary.Uvarint(*r)
-	*r = (*r)[n:]
-	return v
+func (r *reader) u64() (v uint64) {
+	for i, shift := r.at, 0; i < len(r.b) && i < r.at+binary.MaxVarintLen64; i, shift = i+1, shift+7 {
+		if v |= uint64(r.b[i]&0x7f) << (shift & 63); r.b[i] < 0x80 {
+			r.at = i + 1
+			return v
+		}
+	}
+	r.fail()
+	return 0
 }
 
 func (r *reader) i64() int64 {
-	v, n := binary.Varint(*r)
-	*r = (*r)[n:]
-	return v
+	v := r.u64()
+	return int64(v>>1) ^ -int64(v&1)
+}
+
+func (r *reader) u32() uint32 { return uint32(r.u64()) }
+func (r *reader) flag() bool  { return r.u64() != 0 }
+
+// count is the length of a text or a list. Each element takes a byte at least, which bounds the work.
+func (r *reader) count() int {
+	n := r.u64()
+	if n > uint64(len(r.b)-r.at) {
+		r.fail()
+		return 0
+	}
+	return int(n)
+}
+
+func (r *reader) bytes() []byte {
+	n := r.count()
+	if n == 0 {
+		return nil
+	}
+	r.at += n
+	return r.b[r.at-n : r.at : r.at]
 }
 
 func (r *reader) str() string {
-	n := r.u64()
-	v := (*r)[:n]
-	*r = (*r)[n:]
-	return string(v)
+	if r.more() && r.b[r.at] == 0 { // most are empty
+		r.at++
+		return ""
+	}
+	b := r.bytes()
+	if r.checkText && !utf8.Valid(b) {
+		r.fail()
+	}
+	if r.share {
+		return sharedString(b)
+	}
+	return string(b)
 }
 
-func (r *reader) flag() bool {
-	v := (*r)[0] != 0
-	*r = (*r)[1:]
-	return v
+func (r *reader) strs() (vs []string) {
+	for n := r.count(); n > 0 && !r.failed; n-- {
+		vs = append(vs, r.str())
+	}
+	return vs
 }
 
 func (r *reader) u64s() (vs []uint64) {
-	for range r.u64() {
+	for n := r.count(); n > 0 && !r.failed; n-- {
 		vs = append(vs, r.u64())
 	}
 	return vs
 }
 
-// readKept is the other way of encoder.kept.
-func readKept(text string) *boardpb.Kept {
-	r := reader(text)
-	return &boardpb.Kept{
-		Id: r.str(), BodyHash: []byte(r.str()), Outcome: boardpb.Outcome(r.u64()), Code: boardpb.Code(r.u64()),
-		Rev: r.u64(), Key: r.str(), Version: r.u64(), Generation: r.u64(), Numbers: r.u64s(), Who: r.str(),
-		Number: r.u64(), ExpiresTMs: r.i64(), Flags: uint32(r.u64()), KeptTMs: r.i64(), Field: r.str(), Got: r.u64(),
-		Failed: uint32(r.u64()),
+func (r *reader) ref() *boardpb.LeaseRef {
+	if set, key, generation := r.flag(), r.str(), r.u64(); set {
+		return &boardpb.LeaseRef{Key: key, Generation: generation}
 	}
+	return nil
+}
+
+// has takes the number of a field that encoder.added wrote, if that field comes next.
+func (r *reader) has(field byte) bool {
+	if !r.more() || r.b[r.at] != field {
+		return false
+	}
+	r.at++
+	return true
+}
+
+func (r *reader) added(field byte) uint64 {
+	if r.has(field) {
+		return r.u64()
+	}
+	return 0
+}
+
+func (r *reader) entry(e *boardpb.Entry) {
+	e.Key, e.Version, e.Value, e.Deleted = r.str(), r.u64(), r.bytes(), r.flag()
+	e.Author, e.ActingFor, e.Loop, e.TMs, e.WallMs, e.Rev = r.str(), r.str(), r.str(), r.i64(), r.i64(), r.u64()
+	e.Source, e.Generation, e.Late, e.ForClaim, e.Cites = r.str(), r.u64(), r.flag(), r.ref(), r.strs()
+	e.Summary, e.First, e.Execution = r.str(), r.flag(), r.str()
+	e.Appended, e.Keep = r.added(19) != 0, r.added(20) != 0
+}
+
+func (r *reader) lease(l *boardpb.Lease) {
+	l.Key, l.State, l.Generation, l.Owner, l.Loop = r.str(), boardpb.LeaseState(r.u64()), r.u64(), r.str(), r.str()
+	l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs, l.ExpiresTMs, l.DurationMs = r.i64(), r.i64(), r.i64(), r.i64(), r.i64()
+	l.GrantSeq, l.LetGo, l.Attempts, l.FreeTMs, l.EndedBy = r.u64(), r.flag(), r.u32(), r.i64(), boardpb.EndedBy(r.u64())
+	l.Reason, l.ResultRef, l.Posted, l.QueuePos = r.str(), r.str(), r.flag(), r.u64()
+	l.Previous, l.Priority, l.Needs = nil, nil, nil
+	for n := r.count(); n > 0 && !r.failed; n-- {
+		l.Previous = append(l.Previous, &boardpb.Previous{Owner: r.str(), Loop: r.str(), Generation: r.u64(), EndedBy: boardpb.EndedBy(r.u64()),
+			Reason: r.str(), PartialRefs: r.strs(), EndedTMs: r.i64(), EndedWallMs: r.i64()})
+	}
+	l.PartialRefs, l.EndedTMs, l.EndedWallMs, l.Rev, l.First, l.Execution = r.strs(), r.i64(), r.i64(), r.u64(), r.flag(), r.str()
+	l.PostedVersion, l.PostedPos = r.added(27), r.added(28)
+	if r.has(29) {
+		l.Priority = new(r.u32() - 1)
+	}
+	if r.has(30) {
+		l.Needs = r.strs()
+	}
+	l.Unmet, l.Dependents, l.ExpectedDependents = uint32(r.added(31)), uint32(r.added(32)), uint32(r.added(33))
+	l.PartialOmitted, l.DelayMs = uint32(r.added(34)), int64(r.added(35))
+	for r.has(20) {
+		if i := r.u64() - 1; i < uint64(len(l.Previous)) {
+			l.Previous[i].PartialOmitted = r.u32()
+		} else {
+			r.fail()
+		}
+	}
+}
+
+func (r *reader) kept(k *boardpb.Kept) {
+	k.Id, k.BodyHash, k.Outcome, k.Code = r.str(), r.bytes(), boardpb.Outcome(r.u64()), boardpb.Code(r.u64())
+	k.Rev, k.Key, k.Version, k.Generation, k.Numbers, k.Who = r.u64(), r.str(), r.u64(), r.u64(), r.u64s(), r.str()
+	k.Number, k.ExpiresTMs, k.Flags, k.KeptTMs, k.Field, k.Got, k.Failed = r.u64(), r.i64(), r.u32(), r.i64(), r.str(), r.u64(), r.u32()
+}
+
+func (r *reader) event(v *boardpb.Event) {
+	v.Rev, v.Sub, v.TMs, v.WallMs, v.Kind = r.u64(), r.u32(), r.i64(), r.i64(), boardpb.Kind(r.u64())
+	v.Author, v.ActingFor, v.Loop, v.Seq, v.IdempotencyKey = r.str(), r.str(), r.str(), r.u64(), r.str()
+	v.Surface, v.Key, v.Version, v.PriorVersion, v.Generation = boardpb.Surface(r.u64()), r.str(), r.u64(), r.u64(), r.u64()
+	v.Reason, v.CallId, v.Label, v.To, v.Holder, v.PriorGeneration = r.str(), r.str(), r.str(), r.str(), r.str(), r.u64()
+	v.Cause, v.OldestRev, v.Code, v.Execution = boardpb.EndedBy(r.u64()), r.u64(), boardpb.Code(r.u64()), r.str()
+	v.Nested = r.more() && r.flag()
+}
+
+// readKept is the other way of encoder.kept.
+func readKept(text []byte) *boardpb.Kept {
+	r, k := reader{b: text}, new(boardpb.Kept)
+	r.kept(k)
+	return k
 }
 
 // readEvent is the other way of encoder.event.
 func readEvent(text []byte) *boardpb.Event {
-	r := reader(text)
-	ev := &boardpb.Event{
-		Rev: r.u64(), Sub: uint32(r.u64()), TMs: r.i64(), WallMs: r.i64(), Kind: boardpb.Kind(r.u64()), Author: r.str(),
-		ActingFor: r.str(), Loop: r.str(), Seq: r.u64(), IdempotencyKey: r.str(), Surface: boardpb.Surface(r.u64()),
-		Key: r.str(), Version: r.u64(), PriorVersion: r.u64(), Generation: r.u64(), Reason: r.str(), CallId: r.str(),
-		Label: r.str(), To: r.str(), Holder: r.str(), PriorGeneration: r.u64(), Cause: boardpb.EndedBy(r.u64()),
-		OldestRev: r.u64(), Code: boardpb.Code(r.u64()), Execution: r.str(),
-	}
-	ev.Nested = len(r) > 0 && r.flag()
+	r, ev := reader{b: text}, new(boardpb.Event)
+	r.event(ev)
 	return ev
 }

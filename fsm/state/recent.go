@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/btree"
 
@@ -18,6 +19,31 @@ type Current struct {
 	Head   uint64 // of its key; see Space.Head
 	Space  int32  // the number of its namespace; -1: none
 	Author uint32 // the number of who wrote it; see Board.Author
+
+	stored *packed // stands in for Entry during NewestFirstLazily
+}
+
+// Load returns Entry, or makes it if the walk left it out.
+func (c *Current) Load() *boardpb.Entry {
+	if c.Entry == nil {
+		c.Entry = c.stored.entry()
+	}
+	return c.Entry
+}
+
+// Ref names the item without loading it.
+func (c *Current) Ref() Ref {
+	if c.Entry == nil {
+		return Ref{Kind: RefKey, Key: c.stored.key(), Number: c.stored.Version}
+	}
+	return Ref{Kind: RefKey, Key: c.Entry.Key, Number: c.Entry.Version}
+}
+
+func (c *Current) rev() uint64 {
+	if c.Entry == nil {
+		return c.stored.Rev
+	}
+	return c.Entry.Rev
 }
 
 // HeadBytes is how many bytes of a key a Current carries.
@@ -39,8 +65,8 @@ func (s *Space) Item(e *boardpb.Entry) Current {
 // Newer orders items as NewestFirst gives them: by rev, backwards, and those of one rev by
 // key and version, backwards too.
 func (c Current) Newer(than Current) int {
-	x, y := c.Entry, than.Entry
-	return -cmp.Or(cmp.Compare(x.Rev, y.Rev), cmp.Compare(x.Key, y.Key), cmp.Compare(x.Version, y.Version))
+	x, y := c.Ref(), than.Ref()
+	return -cmp.Or(cmp.Compare(c.rev(), than.rev()), cmp.Compare(x.Key, y.Key), cmp.Compare(x.Number, y.Number))
 }
 
 // authors numbers those whose items are current, so that a walk compares numbers. A number
@@ -62,6 +88,7 @@ func (a *authors) add(name string) uint32 {
 	who := a.byName[name]
 	if who == nil {
 		a.last++
+		name = strings.Clone(name) // it is a part of a record
 		who = &authored{number: a.last}
 		a.byName[name] = who
 		a.index.Set(name, who.number)
@@ -83,13 +110,13 @@ func (a *authors) forget(name string) {
 // more item of a long append key does not look at the others, only a delete does.
 func (b *board) followCurrent(at uint64, key string, old, k *Key) {
 	space := b.space(key)
-	if old != nil && k != nil && !old.Newest().Deleted {
-		extended := k.Newest().Appended && max(k.base, k.deleted) <= old.Newest().Version
+	if old != nil && k != nil && !old.newest().Deleted {
+		extended := k.newest().Appended && max(k.marks.base, k.deleted()) <= old.newest().Version
 		if !extended && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
-			if old.Newest() == k.Newest() {
+			if old.newest() == k.newest() {
 				return // older versions were given up
 			}
-		} else if added := k.behind(old.Newest().Version); !slices.ContainsFunc(added, (*boardpb.Entry).GetDeleted) {
+		} else if added := k.behind(old.newest().Version); !slices.ContainsFunc(added, (*packed).isDeleted) {
 			for _, e := range currentOf(space, old) {
 				if e.Version >= k.versions[0].Version {
 					break
@@ -97,7 +124,7 @@ func (b *board) followCurrent(at uint64, key string, old, k *Key) {
 				b.forgetCurrent(at, e)
 			}
 			for _, e := range added {
-				b.addCurrent(space, e)
+				b.addCurrent(space, key, e)
 			}
 			return
 		}
@@ -106,68 +133,70 @@ func (b *board) followCurrent(at uint64, key string, old, k *Key) {
 		b.forgetCurrent(at, e)
 	}
 	for _, e := range currentOf(space, k) {
-		b.addCurrent(space, e)
+		b.addCurrent(space, key, e)
 	}
 }
 
 // behind are the retained versions above one.
-func (k *Key) behind(version uint64) []*boardpb.Entry {
+func (k *Key) behind(version uint64) []*packed {
 	return k.versions[FindVersion(k.versions, version+1):]
 }
 
 // currentOf is what a record's versions hold now, oldest first.
-func currentOf(space *Space, k *Key) []*boardpb.Entry {
+func currentOf(space *Space, k *Key) []*packed {
 	if k == nil {
 		return nil
 	}
-	return k.Current(space)
+	return k.current(space)
 }
 
 // Current are the versions that make up what a key of that namespace holds now, oldest
 // first: of an append key all since it was last deleted, of another key the newest value that was
-// set and the items appended to it.
-func (k *Key) Current(space *Space) []*boardpb.Entry {
+// set and the items appended to it. It makes a message of each; Items makes none.
+func (k *Key) Current(space *Space) []*boardpb.Entry { return k.Items(space).Messages() }
+
+func (k *Key) current(space *Space) []*packed {
 	versions := k.versions
 	switch {
-	case k.Newest().Deleted:
+	case k.newest().Deleted:
 		return nil
-	case k.Newest().Appended:
+	case k.newest().Appended:
 		return k.appendedItems()
 	case space == nil || space.Mode != boardpb.Mode_MODE_APPEND:
 		return versions[len(versions)-1:]
 	}
-	return versions[FindVersion(versions, k.deleted+1):]
+	return versions[FindVersion(versions, k.deleted()+1):]
 }
 
 // appendedItems are the items at the end of an owned or leased key, with the value that they follow.
-func (k *Key) appendedItems() []*boardpb.Entry {
-	if k.appended {
-		return k.versions[FindVersion(k.versions, max(k.base, k.deleted+1)):]
+func (k *Key) appendedItems() []*packed {
+	if k.HasAppended() {
+		return k.versions[FindVersion(k.versions, max(k.marks.base, k.deleted()+1)):]
 	}
 	// A Key that was cut to a rev or an execution has only its versions to go by.
 	i := len(k.versions) - 1
-	for i > 0 && k.versions[i].Appended && k.versions[i-1].Version > k.deleted {
+	for i > 0 && k.versions[i].Appended && k.versions[i-1].Version > k.deleted() {
 		i--
 	}
 	return k.versions[i:]
 }
 
-func (b *board) addCurrent(space *Space, e *boardpb.Entry) { b.current.add(b.item(space, e)) }
+func (b *board) addCurrent(space *Space, key string, e *packed) { b.current.add(b.item(space, key, e)) }
 
 // item is an entry as an item that is current from now on.
-func (b *board) item(space *Space, e *boardpb.Entry) Current {
+func (b *board) item(space *Space, key string, e *packed) Current {
 	b.meter.spend(1)
-	c := Current{Entry: e, Space: -1}
+	c := Current{stored: e, Space: -1}
 	if space != nil {
-		c = space.Item(e)
+		c.Head, c.Space = space.Head(key), int32(space.Number)
 	}
-	c.Author = b.authors.add(e.Author)
+	c.Author = b.authors.add(e.author())
 	return c
 }
 
-func (b *board) forgetCurrent(at uint64, e *boardpb.Entry) {
+func (b *board) forgetCurrent(at uint64, e *packed) {
 	if b.current.remove(at, e, entryTable.on(b).garbage) > 0 {
-		b.authors.forget(e.Author)
+		b.authors.forget(e.author())
 	}
 }
 
@@ -229,6 +258,14 @@ func (b *Board) Authors() int { return b.authors.Len() }
 // NewestFirst calls each for every item the board's keys hold now, the newest first, until
 // it answers false. A board that shows the past has no such order.
 func (b *Board) NewestFirst(each func(Current) bool) {
+	b.NewestFirstLazily(func(c Current) bool {
+		c.Load()
+		return each(c)
+	})
+}
+
+// NewestFirstLazily is NewestFirst for a walk that passes most items: it leaves each Entry to Load.
+func (b *Board) NewestFirstLazily(each func(Current) bool) {
 	var same []Current // items of one rev, which were not given yet
 	flush := func() bool {
 		if len(same) > 1 { // of a txn
@@ -244,7 +281,7 @@ func (b *Board) NewestFirst(each func(Current) bool) {
 	}
 	going := true
 	newest(b.current, b.at, b.head.rev, func(c Current) bool {
-		if len(same) > 0 && same[0].Entry.Rev != c.Entry.Rev {
+		if len(same) > 0 && same[0].stored.Rev != c.stored.Rev {
 			going = flush()
 		}
 		same = append(same, c)

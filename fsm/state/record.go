@@ -91,13 +91,7 @@ func (t *Table[V]) get(key string) (V, bool) {
 
 // put gives a record a value, and returns the digest of the one before.
 func (t *Table[V]) put(at uint64, key string, value V, sum Sum) (was Sum) {
-	r := t.record(key)
-	if r == nil {
-		r = &Record[V]{}
-		t.records[key], t.last.record = r, r
-		t.index.Set(key, r)
-		t.dirty = true
-	} else {
+	if r := t.record(key); r != nil {
 		newest := r.head.Load()
 		was = newest.sum
 		if newest.at == at { // no View shows it, so no reader looks at more than its index
@@ -105,12 +99,26 @@ func (t *Table[V]) put(at uint64, key string, value V, sum Sum) (was Sum) {
 			return was
 		}
 	}
-	v := &version[V]{at: at, value: value, sum: sum}
-	if r.head.Load() != nil {
-		t.garbage.add(at, v)
-	}
-	r.push(v)
+	t.link(key, &version[V]{at: at, value: value, sum: sum})
 	return was
+}
+
+// link is put for a version that the caller has allocated, together with its value.
+func (t *Table[V]) link(key string, v *version[V]) {
+	r := t.record(key)
+	if r == nil {
+		r = &Record[V]{}
+		t.records[key], t.last.record = r, r
+		if v.at == 0 {
+			t.index.Load(key, r) // a snapshot brings the keys in order
+		} else {
+			t.index.Set(key, r)
+		}
+		t.dirty = true
+	}
+	if r.push(v); v.older.Load() != nil {
+		t.garbage.add(v.at, v)
+	}
 }
 
 // drop ends a record, and returns the digest it had. Views that still hold it in their index go on

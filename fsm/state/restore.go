@@ -198,7 +198,7 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 // operator's act. What this Txn staged does not show.
 func (x *Txn) Unfinished() (held, waiting, loops []string) {
 	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
-		switch l := r.newest().now; {
+		switch l := r.newest().now.lease(); {
 		case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
 			held = append(held, key)
 		case l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.FreeTMs > 0:

@@ -82,7 +82,7 @@ func (x *Txn) Expired(limit int) (keys []string) {
 func (x *Txn) KeyBytes(key string) (n uint64) {
 	if k := x.Key(key); k != nil {
 		for _, e := range k.versions {
-			n += EntryBytes(e)
+			n += e.entryBytes()
 		}
 	}
 	if l := x.Lease(key); l != nil {
@@ -96,7 +96,7 @@ func (x *Txn) KeyBytes(key string) (n uint64) {
 // none of them is given again.
 func (x *Txn) Remove(key string) (version uint64) {
 	version = x.NextVersion(key)
-	if e := x.Entry(key); e != nil && !e.Deleted {
+	if x.Key(key).Live() {
 		x.head.keys--
 	}
 	x.linkNeeds(x.Lease(key), nil)

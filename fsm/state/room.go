@@ -51,7 +51,7 @@ func (x *Txn) dropTombs(except string, limit int, more func() bool) {
 		if !more() {
 			return
 		}
-		at, _ := tombAt(key, x.Key(key), x.Lease(key))
+		at, _ := tombAt(key, x.Key(key), x.b.packedLease(key))
 		rev, _ := splitRevKey(at)
 		x.forget(key, rev)
 	}
@@ -61,9 +61,9 @@ func (x *Txn) dropTombs(except string, limit int, more func() bool) {
 func (x *Txn) forget(key string, rev uint64) {
 	x.head.forgottenRev = max(x.head.forgottenRev, rev)
 	if k := x.Key(key); k != nil {
-		x.head.versionFloor = max(x.head.versionFloor, k.Newest().Version)
+		x.head.versionFloor = max(x.head.versionFloor, k.newest().Version)
 		for _, e := range k.versions {
-			x.head.liveBytes -= EntryBytes(e)
+			x.head.liveBytes -= e.entryBytes()
 		}
 		entryTable.put(x, key, nil, true)
 	}
@@ -89,7 +89,7 @@ func (x *Txn) trimTombstones() {
 
 // followTomb keeps the order of keys of which only numbers are left: no live entry, and a
 // lease that is free or none. old and oldLease are the records before the change.
-func (b *board) followTomb(key string, old *Key, oldLease *boardpb.Lease) {
+func (b *board) followTomb(key string, old *Key, oldLease *packed) {
 	if _, lock := PhaseOf(key); lock {
 		return // its phase stays, and so does the number of its grants
 	}
@@ -97,26 +97,29 @@ func (b *board) followTomb(key string, old *Key, oldLease *boardpb.Lease) {
 		b.tombs.Delete(at)
 	}
 	k, _ := entryTable.on(b).get(key)
-	if at, is := tombAt(key, k, b.lease(key)); is {
+	if at, is := tombAt(key, k, b.packedLease(key)); is {
 		b.tombs.Insert(at)
 	}
 }
 
-func tombAt(key string, k *Key, l *boardpb.Lease) (at string, is bool) {
+func tombAt(key string, k *Key, l *packed) (at string, is bool) {
+	if k == nil && l == nil {
+		return "", false
+	}
 	var rev uint64
 	if k != nil {
-		if !k.Newest().Deleted {
+		if !k.newest().Deleted {
 			return "", false
 		}
-		rev = k.Newest().Rev
+		rev = k.newest().Rev
 	}
 	if l != nil {
-		if l.State != boardpb.LeaseState_LEASE_STATE_FREE {
+		if l.leaseState() != boardpb.LeaseState_LEASE_STATE_FREE {
 			return "", false
 		}
 		rev = max(rev, l.Rev)
 	}
-	return revKey(rev, key), k != nil || l != nil
+	return revKey(rev, key), true
 }
 
 // dropOld gives up to limit replaced versions and earlier states of leases and phases, those first
@@ -131,17 +134,17 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 		x.oldFrom = replaced{r.by, r.version, r.key + "\x00"} // the next write of this Txn goes on from there
 		switch k := x.Key(r.key); {
 		case r.version == ofPhase:
-			dropState(x, stateOf{ofPhase, r.key}, phaseTable, r.by)
+			dropState(x, stateOf{ofPhase, r.key}, phaseTable, r.by, func(p hashedPhase) *boardpb.Phase { return p.Phase })
 		case r.version == ofLease:
 			x.dropLeaseState(r.key, r.by)
 		case k == nil || k.versions[0].Version != r.version:
 			return true // given up in this Txn already
-		case k.appended:
+		case k.HasAppended():
 			return true // this Txn appended to it
 		default:
-			next := *k
-			x.dropOldest(&next)
-			entryTable.put(x, r.key, &next, false)
+			next := newKey(k)
+			x.dropOldest(next)
+			entryTable.put(x, r.key, next, false)
 		}
 		highest = r.by
 		return true
@@ -204,8 +207,8 @@ func (b *board) followVersions(key string, old, k *Key) {
 	if k.HasAppended() {
 		oldest = 1<<64 - 1 // none of its versions may be given up any more
 	}
-	if old != nil && !old.appended {
-		known = old.Newest().Version
+	if old != nil && !old.HasAppended() {
+		known = old.newest().Version
 		for i, e := range old.versions[:len(old.versions)-1] {
 			if e.Version >= oldest {
 				break
@@ -213,7 +216,7 @@ func (b *board) followVersions(key string, old, k *Key) {
 			b.old.Delete(replaced{old.versions[i+1].Rev, e.Version, key})
 		}
 	}
-	if k == nil || k.appended || !b.setLike(key) {
+	if k == nil || k.HasAppended() || !b.setLike(key) {
 		return
 	}
 	for i := len(k.versions) - 2; i >= 0 && k.versions[i].Version >= known; i-- {

@@ -19,33 +19,27 @@ type sameIndex struct {
 // invalidated does not count.
 func (x *Txn) SameItem(key string, value []byte) *boardpb.Entry {
 	b := x.b
-	current := x.current(key)
+	current := currentOf(b.space(key), x.Key(key))
 	if len(current) == 0 {
 		return nil
 	}
 	committed, _ := entryTable.on(b).get(key)
 	s := b.sameOf(key, committed)
 	oldest := current[0].Version
-	is := func(e *boardpb.Entry) bool {
+	is := func(p *packed) bool {
+		e := p.entry()
 		return bytes.Equal(e.Value, value) && x.Invalidation(EntryRef(e)) == nil
 	}
 	for i := len(current) - 1; i >= 0 && current[i].Version > s.upto; i-- { // of this very transaction
 		if is(current[i]) {
-			return current[i]
+			return current[i].entry()
 		}
 	}
 	found := s.versions[maphash.Bytes(b.seed, value)]
 	for i := len(found) - 1; i >= 0 && found[i] >= oldest; i-- {
 		if e := current[FindVersion(current, found[i])]; is(e) {
-			return e
+			return e.entry()
 		}
-	}
-	return nil
-}
-
-func (x *Txn) current(key string) []*boardpb.Entry {
-	if k := x.Key(key); k != nil {
-		return k.Current(x.b.space(key))
 	}
 	return nil
 }
@@ -53,7 +47,7 @@ func (x *Txn) current(key string) []*boardpb.Entry {
 // sameOf brings the index of a key up to what is committed. One that mostly knows versions
 // which are gone is made again.
 func (b *board) sameOf(key string, k *Key) *sameIndex {
-	var versions []*boardpb.Entry
+	var versions []*packed
 	if k != nil {
 		versions = k.versions
 	}
@@ -66,7 +60,9 @@ func (b *board) sameOf(key string, k *Key) *sameIndex {
 	for first > 0 && versions[first-1].Version > s.upto {
 		first--
 	}
-	for _, e := range versions[first:] {
+	var e boardpb.Entry
+	for _, p := range versions[first:] {
+		p.readEntry(&e)
 		h := maphash.Bytes(b.seed, e.Value)
 		s.versions[h] = append(s.versions[h], e.Version)
 		s.upto = e.Version

@@ -13,24 +13,28 @@ var leaseTable = new(table[*leaseRecord, *boardpb.Lease]) // constant: by key
 
 // series is versions of one thing, oldest first, each with its digest. A longer one shares the
 // array with the one it was made from, which readers may hold: nothing in it is ever changed.
-type series[V any] struct {
+type series[V hashed] struct {
 	versions []V
-	sums     []Sum
 	total    Sum
 	waste    int // dropped versions that the array still holds
 }
 
-func (s *series[V]) push(v V, sum Sum) {
-	s.versions, s.sums, s.total = append(s.versions, v), append(s.sums, sum), s.total.plus(sum)
+type hashed interface{ digest() Sum }
+
+func (s *series[V]) push(v V) {
+	if s.versions == nil {
+		s.versions = make([]V, 0, 2) // an item that is done at the first attempt has two earlier states
+	}
+	s.versions, s.total = append(s.versions, v), s.total.plus(v.digest())
 }
 
 // dropOldest gives up the oldest version. The array is not cleared but copied, when a quarter of
 // it is dead.
 func (s *series[V]) dropOldest() {
-	s.total = s.total.minus(s.sums[0])
-	s.versions, s.sums = s.versions[1:], s.sums[1:]
+	s.total = s.total.minus(s.versions[0].digest())
+	s.versions = s.versions[1:]
 	if s.waste++; s.waste*4 > len(s.versions) {
-		s.versions, s.sums, s.waste = roomy(s.versions), roomy(s.sums), 0
+		s.versions, s.waste = roomy(s.versions), 0
 	}
 }
 
@@ -51,64 +55,108 @@ func FindVersion[V interface{ GetVersion() uint64 }](versions []V, n uint64) int
 // Key is the retained versions of one key, oldest first. It is immutable: a new version
 // makes a new Key that shares the array.
 type Key struct {
-	series[*boardpb.Entry]
-	deleted uint64 // the newest version that is a tombstone; 0: none
-	missed  *reach // of a Key as of a rev that it does not reach back to
-
-	base     uint64 // the newest version that is not an appended item
-	appended bool   // see HasAppended
+	series[*packed]
+	marks *keyMarks     // nil for most keys
+	link  version[*Key] // its place in the table, which so needs no allocation
+	first [1]*packed    // room for the one version that most keys have
 }
 
-// newKey is a copy of a Key, to be added to; of nil it has room for the one version that most have.
+// keyMarks is what only a few keys need. It is immutable.
+type keyMarks struct {
+	deleted  uint64 // the newest version that is a tombstone; 0: none
+	base     uint64 // the newest version before the appended items at the end
+	appended bool   // see HasAppended
+	miss     func() // notes a look at a Key as of a rev that it does not reach back to
+}
+
+// newKey is a copy of a Key, or of nil an empty one, to be changed and put.
 func newKey(k *Key) *Key {
 	if k != nil {
-		next := *k
-		return &next
+		return &Key{series: k.series, marks: k.marks}
 	}
-	one := &struct {
-		Key
-		version [1]*boardpb.Entry
-		sum     [1]Sum
-	}{}
-	one.versions, one.sums = one.version[:0], one.sum[:0]
-	return &one.Key
+	k = new(Key)
+	k.versions = k.first[:0]
+	return k
+}
+
+// putKey makes a Key from newKey the newest of its record.
+func (b *board) putKey(at uint64, key string, k *Key) {
+	k.link.at, k.link.value = at, k
+	entryTable.on(b).link(key, &k.link)
 }
 
 // add appends a version. Nobody else may have the Key yet.
-func (k *Key) add(e *boardpb.Entry, sum Sum) {
-	k.push(e, sum)
-	switch {
+func (k *Key) add(e *packed) {
+	switch n := len(k.versions); {
 	case e.Deleted:
-		k.deleted, k.appended = e.Version, false
-	case e.Appended:
-		k.appended = true
-	default:
-		k.base = e.Version
+		k.marks = &keyMarks{deleted: e.Version}
+	case e.Appended && (!k.HasAppended() || !k.versions[n-1].Appended):
+		k.marks = &keyMarks{deleted: k.deleted(), appended: true}
+		if n > 0 && !k.versions[n-1].Deleted {
+			k.marks.base = k.versions[n-1].Version
+		}
+	}
+	k.push(e)
+}
+
+func (k *Key) deleted() uint64 {
+	if k.marks == nil {
+		return 0
+	}
+	return k.marks.deleted
+}
+
+func (k *Key) unreached() bool { return k.marks != nil && k.marks.miss != nil }
+
+func (k *Key) look() {
+	if k.unreached() {
+		k.marks.miss()
 	}
 }
 
 // HasAppended tells whether an item was appended to this owned or leased key since it was last deleted.
 // Such a key keeps all its versions, as a key of an append namespace does.
-func (k *Key) HasAppended() bool { return k != nil && k.appended }
+func (k *Key) HasAppended() bool { return k != nil && k.marks != nil && k.marks.appended }
 
-// SinceDelete are the retained versions since the key was last deleted, oldest first.
-func (k *Key) SinceDelete() []*boardpb.Entry { return k.behind(k.deleted) }
-
-// Newest is the current version, which may be a tombstone.
-func (k *Key) Newest() *boardpb.Entry {
-	k.missed.look()
+func (k *Key) newest() *packed {
+	k.look()
 	return k.versions[len(k.versions)-1]
 }
 
-// Versions are the retained ones, oldest first. Callers must not change the slice.
-func (k *Key) Versions() []*boardpb.Entry {
-	k.missed.look()
-	return k.versions
+// Newest is the current version, which may be a tombstone. Each call makes a new message.
+func (k *Key) Newest() *boardpb.Entry { return k.newest().entry() }
+
+// ReadNewest is Newest into a message of the caller.
+func (k *Key) ReadNewest(e *boardpb.Entry) { k.newest().readEntry(e) }
+
+// Live tells whether the key has a value now. Like Deleted and NewestVersion, it takes nil.
+func (k *Key) Live() bool { return k != nil && !k.newest().Deleted }
+
+// Deleted tells whether the current version is a tombstone.
+func (k *Key) Deleted() bool { return k != nil && k.newest().Deleted }
+
+// NewestVersion is the number of the current version, or 0.
+func (k *Key) NewestVersion() uint64 {
+	if k == nil {
+		return 0
+	}
+	return k.newest().Version
 }
+
+// OldestVersion is the number of the oldest version that is retained.
+func (k *Key) OldestVersion() uint64 { return k.History().list[0].Version }
+
+// Versions are the retained ones, oldest first. It makes a message of each; History makes none.
+func (k *Key) Versions() []*boardpb.Entry { return k.History().Messages() }
 
 // Version returns one retained version, or nil. Numbers have no gap but one in a fork, above
 // what it was forked from.
-func (k *Key) Version(n uint64) *boardpb.Entry {
+func (k *Key) Version(n uint64) *boardpb.Entry { return k.version(n).entry() }
+
+// Retains tells whether Version has one. It takes nil.
+func (k *Key) Retains(n uint64) bool { return k != nil && k.version(n) != nil }
+
+func (k *Key) version(n uint64) *packed {
 	if i := k.Find(n); i < len(k.versions) && k.versions[i].Version == n {
 		return k.versions[i]
 	}
@@ -121,15 +169,12 @@ func (k *Key) Was(n uint64) bool {
 	if oldest := k.versions[0].Version; n < oldest {
 		return n > 0
 	}
-	e := k.Version(n)
+	e := k.version(n)
 	return e != nil && !e.Deleted
 }
 
 // Find is the place of the first retained version that is n or above.
-func (k *Key) Find(n uint64) int {
-	k.missed.look()
-	return FindVersion(k.versions, n)
-}
+func (k *Key) Find(n uint64) int { return k.History().Find(n) }
 
 // EntryBytes is what a version counts for against the board's cap. A tombstone counts for
 // nothing: they are bounded by number, and a delete must make room for its like.
@@ -150,13 +195,13 @@ func textBytes(texts []string) (n int) {
 // states is a lease or a phase over time: what it is now, and its earlier states, each with the
 // rev it began at. It is immutable.
 type states[V dated] struct {
-	now    V
-	nowSum Sum
-	past   series[V]
+	now  V
+	past series[V]
 }
 
 type dated interface {
 	comparable
+	hashed
 	GetRev() uint64
 }
 
@@ -171,7 +216,7 @@ func (r *states[V]) sum() Sum {
 	if r == nil {
 		return Sum{}
 	}
-	return r.nowSum.plus(r.past.total)
+	return r.now.digest().plus(r.past.total)
 }
 
 // all are the earlier states and the one of now.
@@ -201,10 +246,23 @@ func (r *states[V]) replacedAt(i int) uint64 {
 }
 
 type (
-	leaseRecord = states[*boardpb.Lease]
-	phaseRecord = states[*boardpb.Phase]
-	dataRecord  = series[*boardpb.PhaseData]
+	leaseRecord = states[*packed]
+	phaseRecord = states[hashedPhase]
+	dataRecord  = series[hashedData]
 )
+
+type hashedPhase struct {
+	*boardpb.Phase
+	sum Sum
+}
+
+type hashedData struct {
+	*boardpb.PhaseData
+	sum Sum
+}
+
+func (p hashedPhase) digest() Sum { return p.sum }
+func (d hashedData) digest() Sum  { return d.sum }
 
 // stateOf names what earlier states are of. Among replaced versions they have a kind where those
 // of keys have their number, which is neither of the two.
@@ -221,10 +279,10 @@ const (
 // succeed is a record after a change. A change that took a rev leaves the state before it behind,
 // with the digest it has from now on; a renewal does not. Earlier states go when there are too
 // many, when this Txn gave them up, and when the board is full: they are its oldest history.
-func succeed[V dated](x *Txn, of stateOf, rec *states[V], wasSum Sum, now V, sum Sum) *states[V] {
-	next := &states[V]{now: now, nowSum: sum, past: rec.past}
+func succeed[V dated](x *Txn, of stateOf, rec *states[V], was, now V) *states[V] {
+	next := &states[V]{now: now, past: rec.past}
 	if rec.now.GetRev() != now.GetRev() {
-		next.past.push(rec.now, wasSum)
+		next.past.push(was)
 		x.head.liveBytes += pastOverhead
 	}
 	lost := x.lostStates[of]
@@ -240,8 +298,8 @@ func succeed[V dated](x *Txn, of stateOf, rec *states[V], wasSum Sum, now V, sum
 }
 
 // dropState gives up the oldest state that this Txn has not given up yet, if a given rev
-// replaced it.
-func dropState[V dated](x *Txn, of stateOf, t *table[*states[V], V], replaced uint64) {
+// replaced it. If nothing is staged for the record, it stages what unchanged makes of its state.
+func dropState[V dated, S any](x *Txn, of stateOf, t *table[*states[V], S], replaced uint64, unchanged func(V) S) {
 	rec, kept := t.on(x.b).get(of.key)
 	n := x.lostStates[of]
 	if !kept || n >= len(rec.past.versions) || rec.replacedAt(n) != replaced {
@@ -253,7 +311,7 @@ func dropState[V dated](x *Txn, of stateOf, t *table[*states[V], V], replaced ui
 	x.lostStates[of] = n + 1
 	x.head.liveBytes -= pastOverhead
 	if t.staged(x).lookup(of.key) == nil {
-		t.put(x, of.key, rec.now, false) // so that Commit comes by
+		t.put(x, of.key, unchanged(rec.now), false) // so that Commit comes by
 	}
 }
 

@@ -93,7 +93,9 @@ func (s *soundness) must(holds bool, format string, args ...any) bool {
 func (s *soundness) key(key string, k *Key) bool {
 	s.must(CheckKey(key) == "", "%q is no key", key)
 	version, rev := uint64(0), uint64(0)
-	for i, e := range k.versions {
+	e := new(boardpb.Entry)
+	for i, p := range k.versions {
+		p.readEntry(e)
 		s.must(e.Key == key && e.Version > version && e.Version < most && e.Rev > 0 && e.Rev >= rev &&
 			e.Rev <= s.b.head.rev && within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "the versions of %q do not rise", key)
 		s.must(e.Deleted == (len(e.Value) == 0) && (i == 0 || !e.First), "a version of %q is incomplete", key)
@@ -110,7 +112,9 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 	_, lock := PhaseOf(key)
 	s.must(lock || CheckKey(key) == "", "%q is no key", key)
 	generation, rev := uint64(0), uint64(0)
-	for _, l := range rec.all() {
+	l := new(boardpb.Lease) // after the loop it is the newest state
+	for _, p := range rec.all() {
+		p.readLease(l)
 		s.must(l.Key == key && l.Generation >= generation && l.Generation < most && l.Rev > rev && l.Rev <= s.b.head.rev, "the states of the lease of %q do not rise", key)
 		s.must(l.State > 0 && l.State <= boardpb.LeaseState_LEASE_STATE_DONE && len(l.Previous) <= MaxPrevious &&
 			within(l.ExpiresTMs, l.FreeTMs, l.DurationMs, l.HeartbeatTMs), "the lease of %q is incomplete", key)
@@ -118,7 +122,6 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 		generation, rev = l.Generation, l.Rev
 	}
 	s.bytes += leaseOverhead + pastOverhead*uint64(len(rec.past.versions))
-	l := rec.now
 	s.must((l.QueuePos > 0) == isReady(l) &&
 		l.QueuePos < s.b.head.nextQueuePos && !s.places[l.QueuePos], "%q has no place of its own in the queue", key)
 	s.must(!s.places[l.PostedPos], "%q has no place of its own in the queue", key)
@@ -154,7 +157,7 @@ func (s *soundness) messages() {
 
 func (s *soundness) phase(id string, rec *phaseRecord) bool {
 	s.bytes += phaseOverhead + pastOverhead*uint64(len(rec.past.versions))
-	p := rec.now
+	p := rec.now.Phase
 	if !s.must(p != nil, "phase %q has earlier states alone", id) {
 		return false
 	}
@@ -174,7 +177,7 @@ func (s *soundness) phases() {
 	phaseDataTable.on(s.b).scan(func(id string, r *Record[*dataRecord]) bool {
 		last := uint64(0)
 		for _, d := range r.newest().versions {
-			s.bytes += PhaseBytes(d)
+			s.bytes += PhaseBytes(d.PhaseData)
 			s.must(d.Version > last, "the versions of the data of phase %q do not rise", id)
 			last = d.Version
 		}

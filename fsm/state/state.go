@@ -34,7 +34,7 @@ type State struct {
 	spare         []*boardpb.Loop // values that nobody has any more, to be used again
 	results       pool[boardpb.Result, *boardpb.Result]
 	emitted       pool[boardpb.Event, *boardpb.Event]
-	answer        pool[boardpb.Kept, *boardpb.Kept]
+	answer        pool[pooledAnswer, *pooledAnswer]
 	recordSum     Sum      // of the cluster record but its time
 	served        []Served // waits that ended, to be told to whoever holds their calls
 	sum           Sum      // of all records and heads; the cluster record is added when the digest is taken

@@ -9,11 +9,11 @@ import (
 // statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
 // few among many ready and done ones.
 type statusIndex [3]struct {
-	items     btree.Map[string, *boardpb.Lease]
-	published *btree.Map[string, *boardpb.Lease] // the copy that Views hold; nil after a change
+	items     btree.Map[string, *packed]
+	published *btree.Map[string, *packed] // the copy that Views hold; nil after a change
 }
 
-type publishedStatuses [3]*btree.Map[string, *boardpb.Lease]
+type publishedStatuses [3]*btree.Map[string, *packed]
 
 func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
 	switch s {
@@ -27,9 +27,9 @@ func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
 	return 0, false
 }
 
-func (x *statusIndex) add(l *boardpb.Lease) {
-	if i, indexed := statusSlot(l.Status()); indexed {
-		x[i].items.Set(l.Key, l)
+func (x *statusIndex) add(l *packed) {
+	if i, indexed := statusSlot(l.status()); indexed {
+		x[i].items.Set(l.key(), l)
 		x[i].published = nil
 	}
 }
@@ -51,11 +51,12 @@ func (x *statusIndex) publish() (out publishedStatuses) {
 	return out
 }
 
-// ItemsWithStatus is Leases for one status. For held, parked and delayed items it looks at no others.
+// ItemsWithStatus is PeekLeases for one status. For held, parked and delayed items it looks at no others.
 func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key string, l *boardpb.Lease) bool) {
+	peek := peeking(each)
 	if i, indexed := statusSlot(s); !indexed || b.past != nil || b.execution != "" {
-		b.Leases(from, func(key string, l *boardpb.Lease) bool { return l.Status() != s || each(key, l) })
+		b.packedLeases(from, func(key string, l *packed) bool { return l.status() != s || peek(key, l) })
 	} else if b.statuses[i] != nil {
-		b.statuses[i].Ascend(from, each)
+		b.statuses[i].Ascend(from, peek)
 	}
 }

@@ -34,13 +34,10 @@ type descriptor struct {
 	position int
 	fields   []protoreflect.Name // the arms of SnapshotRecord that load takes
 	commit   func(x *Txn, at uint64)
-	export   func(p *published, put putRecord) bool
+	export   func(p *published, out *exporter) bool
 	load     func(s *State, b *board, r *boardpb.SnapshotRecord) Sum
 	fork     func(f *forking) // nil: a fork starts with this table empty
 }
-
-// putRecord takes one record of an export, and tells whether to go on.
-type putRecord func(*boardpb.SnapshotRecord) bool
 
 // anyTable is a table for the code that walks the list.
 type anyTable interface {
@@ -105,8 +102,8 @@ func plain[V proto.Message](t *plainTable[V], field protoreflect.Name, key func(
 			return sum
 		}
 	}
-	d.export = func(p *published, put putRecord) bool {
-		return t.all(p, func(v V) bool { return put(recordOf(arm, v)) })
+	d.export = func(p *published, out *exporter) bool {
+		return t.all(p, func(v V) bool { return out.put(recordOf(arm, v)) })
 	}
 	return t.custom(d, field)
 }

@@ -33,6 +33,7 @@ type Txn struct {
 	served        []Served                   // told at Commit
 	compactEvents uint64                     // events before this rev go at Commit
 	lostStates    map[stateOf]int            // earlier states that go at Commit
+	trimmedOnly   map[*boardpb.Lease]bool    // leases that were staged for no other reason
 }
 
 // staged is the changes to one table: few nearly always, so a list is searched first.
@@ -108,7 +109,7 @@ func (x *Txn) Discard() {
 	x.changed = 0
 	clear(x.answers)
 	x.answers = x.answers[:0]
-	x.served = nil
+	x.served, x.trimmedOnly = nil, nil
 	x.modified, x.cited, x.oldFrom, x.paths = nil, nil, replaced{}, nil
 	clear(x.events)
 	x.events = x.events[:0]
@@ -168,8 +169,8 @@ func (x *Txn) Entry(key string) *boardpb.Entry {
 // above the floor that dropped tombstones left, one of a fork above what it was in the source.
 func (x *Txn) NextVersion(key string) uint64 {
 	from := x.floor(key).GetVersion()
-	if e := x.Entry(key); e != nil {
-		return max(e.Version, from) + 1
+	if k := x.Key(key); k != nil {
+		return max(k.newest().Version, from) + 1
 	}
 	return max(x.head.versionFloor, from) + 1
 }
@@ -193,15 +194,12 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	e.ActingFor, e.Execution = x.actingBy(), x.head.execution
 	e.Author, e.Loop = x.author()
 	k := x.Key(e.Key)
-	if e.First = k == nil; !e.First {
-		e.Key = k.Newest().Key
-	}
-	wasLive := k != nil && !k.Newest().Deleted
+	e.First = k == nil
+	wasLive := k.Live()
 	next := newKey(k)
-	sum := x.s.enc.entry(x.b.name, e)
-	next.add(e, sum)
+	next.add(x.s.enc.packEntry(x.b.name, e))
 	x.head.liveBytes += EntryBytes(e)
-	for !keepAll && !next.appended && len(next.versions) > x.b.maxHistory() {
+	for !keepAll && !next.HasAppended() && len(next.versions) > x.b.maxHistory() {
 		x.dropOldest(next)
 	}
 	switch {
@@ -214,21 +212,12 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 }
 
 func (x *Txn) dropOldest(k *Key) {
-	x.head.liveBytes -= EntryBytes(k.versions[0])
+	x.head.liveBytes -= k.versions[0].entryBytes()
 	k.dropOldest()
 }
 
-// author is the principal and the loop of the command: the texts that the loop's record has, where it
-// has the same, so that what is stored of a loop holds them once.
-func (x *Txn) author() (principal, loop string) {
-	principal, loop = Principal(x.cmd.GetActor()), x.cmd.GetLoop()
-	if l := x.Loop(loop); l != nil {
-		if loop = l.Id; l.Principal == principal {
-			principal = l.Principal
-		}
-	}
-	return principal, loop
-}
+// author is the principal and the loop of the command.
+func (x *Txn) author() (principal, loop string) { return Principal(x.cmd.GetActor()), x.cmd.GetLoop() }
 
 // actingBy is the operator behind a command that acts for somebody.
 func (x *Txn) actingBy() string {
@@ -305,11 +294,11 @@ func (x *Txn) DropLoop(id string) {
 
 // KeepOnlyNewest gives up the history of a key that this Txn wrote.
 func (x *Txn) KeepOnlyNewest(key string) {
-	next := *x.Key(key)
+	next := newKey(x.Key(key))
 	for len(next.versions) > 1 {
-		x.dropOldest(&next)
+		x.dropOldest(next)
 	}
-	entryTable.put(x, key, &next, false)
+	entryTable.put(x, key, next, false)
 }
 
 // LoopCount is how many loops the board remembers.
@@ -350,8 +339,11 @@ func (x *Txn) Holdings(loop string, limit int, due bool) []string {
 
 // Kept returns what was answered to an idempotency key, or nil; PutKept and DropKept change the memory.
 func (x *Txn) Kept(id string) *boardpb.Kept {
-	k, _ := lookup(x, keptTable, id)
-	return k
+	if at := keptTable.staged(x).lookup(id); at != nil {
+		return at.v
+	}
+	k, _ := keptTable.on(x.b).get(id)
+	return k.kept()
 }
 func (x *Txn) PutKept(k *boardpb.Kept) { keptTable.put(x, k.Id, k, false) }
 func (x *Txn) DropKept(id string)      { keptTable.put(x, id, nil, true) }
@@ -359,6 +351,16 @@ func (x *Txn) DropKept(id string)      { keptTable.put(x, id, nil, true) }
 // IdemCount is how many idempotency keys the board and the principal have.
 func (x *Txn) IdemCount(principal string) (board, own int) {
 	return x.b.idem.byTime.Len(), x.b.idem.count[principal]
+}
+
+// AnyIdemLapsed tells whether the board's oldest idempotency key has had its time.
+func (x *Txn) AnyIdemLapsed() bool {
+	at, _, found := x.b.idem.byTime.Min()
+	if !found {
+		return false
+	}
+	keptTMs, _ := splitRevKey(at)
+	return x.T() >= int64(keptTMs)+IdemKeptMs
 }
 
 // OldestIdem lists up to limit idempotency keys of the board, the oldest first, and up to

@@ -224,9 +224,9 @@ func (b *Board) Keys(from string, each func(key string, k *Key) bool) {
 func (b *Board) Lease(key string) *boardpb.Lease {
 	rec, _ := leaseTable.in(b.published).get(key, b.at)
 	if b.past != nil {
-		return b.past.lease(rec)
+		return b.past.lease(rec).lease()
 	}
-	return rec.current()
+	return rec.current().lease()
 }
 
 func (b *Board) Leases(from string, each func(key string, l *boardpb.Lease) bool) {
@@ -238,6 +238,27 @@ func (b *Board) Leases(from string, each func(key string, l *boardpb.Lease) bool
 
 // LeasesAndLocks walks the locks of phases too.
 func (b *Board) LeasesAndLocks(from string, each func(key string, l *boardpb.Lease) bool) {
+	b.packedLeases(from, func(key string, l *packed) bool { return each(key, l.lease()) })
+}
+
+// PeekLeases is Leases for a walk that keeps few of them. It uses one message for all, so each must
+// copy what it keeps, with CloneLease.
+func (b *Board) PeekLeases(from string, each func(key string, l *boardpb.Lease) bool) {
+	b.packedLeases(from, peeking(each))
+}
+
+func peeking(each func(key string, l *boardpb.Lease) bool) func(string, *packed) bool {
+	l := new(boardpb.Lease)
+	return func(key string, p *packed) bool {
+		if _, lock := PhaseOf(key); lock {
+			return true
+		}
+		p.readLease(l)
+		return each(key, l)
+	}
+}
+
+func (b *Board) packedLeases(from string, each func(key string, l *packed) bool) {
 	if b.past != nil {
 		b.past.miss(b.past.forgotten)
 	}
@@ -246,7 +267,7 @@ func (b *Board) LeasesAndLocks(from string, each func(key string, l *boardpb.Lea
 		if b.past != nil {
 			l = b.past.lease(rec)
 		}
-		return l == nil || b.execution != "" && l.Execution != b.execution || each(key, l)
+		return l == nil || b.execution != "" && l.lease().Execution != b.execution || each(key, l)
 	})
 }
 

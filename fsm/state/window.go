@@ -12,21 +12,38 @@ import (
 	"raftboard/internal/planted"
 )
 
-var keptTable = new(plainTable[*boardpb.Kept]) // constant: answers to idempotency keys
-var windowTable = new(plainTable[*window])     // constant: answers by loop; a Txn stages them in its answers
+var keptTable = new(table[*packed, *boardpb.Kept]) // constant: answers to idempotency keys
+var windowTable = new(plainTable[*window])         // constant: answers by loop; a Txn stages them in its answers
 
 // window is what a loop was answered, by seq: at most as many as it may have in flight. Within an entry
 // it is changed in its place, since nobody was shown it yet.
-type window struct{ answers []answer }
+type window struct {
+	answers []answer
+	text    []byte // of the answers, and of some forgotten ones; Views share it, so it only grows at its end
+}
 
 // answer is a boardpb.Kept as text: there are 256 of each busy loop, and hardly one is ever asked for.
 type answer struct {
-	seq  uint64
-	text string
-	sum  Sum
+	seq      uint64
+	from, to uint32 // in the window's text
+	sum      Sum
 }
 
-func (a *answer) kept() *boardpb.Kept { return readKept(a.text) }
+func (w *window) textOf(a answer) []byte { return w.text[a.from:a.to] }
+
+// repack moves the answers that are left to a new text, with room for some times as much and for more bytes.
+func (w *window) repack(more int) {
+	for _, a := range w.answers {
+		more += int(a.to - a.from)
+	}
+	text := make([]byte, 0, more+min(3*more, max(more/2, 16<<10)))
+	for i, a := range w.answers {
+		w.answers[i].from = uint32(len(text))
+		text = append(text, w.textOf(a)...)
+		w.answers[i].to = uint32(len(text))
+	}
+	w.text = text
+}
 
 // find is the place of a seq, or of the first one above it.
 func (w *window) find(seq uint64) (i int, found bool) {
@@ -39,7 +56,12 @@ func (w *window) find(seq uint64) (i int, found bool) {
 }
 
 // put adds an answer, and returns the digest of the one in whose place it stands.
-func (w *window) put(a answer) (was Sum) {
+func (w *window) put(seq uint64, text []byte, sum Sum) (was Sum) {
+	if len(w.text)+len(text) > cap(w.text) {
+		w.repack(len(text))
+	}
+	a := answer{seq, uint32(len(w.text)), uint32(len(w.text) + len(text)), sum}
+	w.text = append(w.text, text...)
 	i, found := w.find(a.seq)
 	if found {
 		was = w.answers[i].sum
@@ -52,15 +74,16 @@ func (w *window) put(a answer) (was Sum) {
 
 // AnswerID names what a loop was answered: the seq in 16 hex digits, so that its answers stand in order.
 func AnswerID(loop string, seq uint64) string {
+	return string(appendAnswerID(make([]byte, 0, 64), loop, seq))
+}
+
+func appendAnswerID(b []byte, loop string, seq uint64) []byte {
 	const digits = "0123456789abcdef"
-	var b strings.Builder
-	b.Grow(len(loop) + 17)
-	b.WriteString(loop)
-	b.WriteByte('/')
+	b = append(append(b, loop...), '/')
 	for shift := 60; shift >= 0; shift -= 4 {
-		b.WriteByte(digits[seq>>shift&15])
+		b = append(b, digits[seq>>shift&15])
 	}
-	return b.String()
+	return b
 }
 
 // answerOf reads such a name. Those of idempotency keys, and what only a file from elsewhere could
@@ -102,23 +125,35 @@ func (x *Txn) Answer(loop string, seq uint64) *boardpb.Kept {
 		case ch.kept == nil && (ch.all || seq >= ch.seq && seq < ch.forgotTo):
 			return nil
 		case ch.kept != nil && ch.seq == seq:
+			ch.kept.Id = AnswerID(loop, seq)
 			return ch.kept
 		}
 	}
 	if w, _ := windowTable.on(x.b).get(loop); w != nil {
 		if i, found := w.find(seq); found {
-			return w.answers[i].kept()
+			return readKept(w.textOf(w.answers[i]))
 		}
 	}
 	return nil
 }
 
 // NewAnswer is what PutAnswer takes. Its memory is used again after the commit.
-func (x *Txn) NewAnswer() *boardpb.Kept { return x.s.answer.next() }
+func (x *Txn) NewAnswer() *boardpb.Kept {
+	a := x.s.answer.next()
+	a.BodyHash = a.hash[:0]
+	return &a.Kept
+}
+
+// pooledAnswer has room for its BodyHash.
+type pooledAnswer struct {
+	boardpb.Kept
+	hash [16]byte
+}
 
 // PutAnswer remembers what a loop was answered to a seq, under its AnswerID.
 func (x *Txn) PutAnswer(loop string, seq uint64, k *boardpb.Kept) {
 	if !hasWindow(loop) {
+		k.Id = AnswerID(loop, seq)
 		x.PutKept(proto.CloneOf(k))
 		return
 	}
@@ -149,7 +184,7 @@ func (x *Txn) dropAnswers(loop string) {
 		}
 		return under
 	})
-	keptTable.on(x.b).index.Ascend(loop+"/", func(id string, _ *Record[*boardpb.Kept]) bool {
+	keptTable.on(x.b).index.Ascend(loop+"/", func(id string, _ *Record[*packed]) bool {
 		under := strings.HasPrefix(id, loop+"/")
 		if under {
 			keptTable.put(x, id, nil, true)
@@ -165,12 +200,12 @@ func (x *Txn) commitAnswers(at uint64) {
 			x.commitForgotten(at, ch)
 			continue
 		}
-		sum := x.s.enc.kept(x.b.name, ch.kept)
-		text := x.s.enc.record()
+		w := x.b.window(at, ch.loop)
+		sum := x.s.enc.answer(x.b.name, ch.loop, ch.seq, ch.kept)
 		if planted.Bug("M6") { // the bug: the window is in no snapshot, and so in no digest
 			sum = Sum{}
 		}
-		x.account(x.b.window(at, ch.loop).put(answer{ch.seq, text, sum}), sum)
+		x.account(w.put(ch.seq, x.s.enc.written(), sum), sum)
 	}
 	for i := range loopTable.staged(x).list {
 		if ch := &loopTable.staged(x).list[i]; ch.drop {
@@ -207,6 +242,7 @@ func (b *board) window(at uint64, loop string) *window {
 		if newest.at == at {
 			return newest.value
 		}
+		next.text = newest.value.text
 		next.answers = append(make([]answer, 0, len(newest.value.answers)+4), newest.value.answers...)
 	}
 	windowTable.on(b).put(at, loop, next, Sum{})
@@ -215,25 +251,23 @@ func (b *board) window(at uint64, loop string) *window {
 
 // loadKept takes a remembered answer from a snapshot.
 func loadKept(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
-	e, k := &s.enc, r.GetKept()
-	sum := e.kept(b.name, k)
+	k := r.GetKept()
+	p := s.enc.packKept(b.name, k)
 	if loop, seq, ok := answerOf(k.Id); ok {
-		b.window(0, loop).put(answer{seq, e.record(), sum})
-		return sum
+		b.window(0, loop).put(seq, p.text(), p.sum)
+		return p.sum
 	}
-	keptTable.on(b).put(0, k.Id, k, sum)
+	keptTable.on(b).put(0, k.Id, p, p.sum)
 	b.idem.follow(k, +1)
-	return sum
+	return p.sum
 }
 
-func exportWindows(p *published, put putRecord) bool {
-	return windowTable.all(p, func(w *window) bool {
-		return !slices.ContainsFunc(w.answers, func(a answer) bool { return !put.kept(a.kept()) })
+func exportWindows(p *published, out *exporter) bool {
+	return planted.Bug("M6") || windowTable.all(p, func(w *window) bool {
+		return !slices.ContainsFunc(w.answers, func(a answer) bool { return !out.putText(kindKept, w.textOf(a)) })
 	})
 }
 
-func exportKept(p *published, put putRecord) bool { return keptTable.all(p, put.kept) }
-
-func (put putRecord) kept(k *boardpb.Kept) bool {
-	return planted.Bug("M6") || put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Kept{Kept: k}})
+func exportKept(p *published, out *exporter) bool {
+	return planted.Bug("M6") || keptTable.all(p, func(k *packed) bool { return out.putPacked(kindKept, k) })
 }

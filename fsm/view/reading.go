@@ -20,6 +20,7 @@ type Part struct {
 	Bytes    uint64
 	Lines    uint64
 	Cut      bool // more was asked for
+	Count    int  // of all items, if Entries has only the newest and those with a mark
 
 	// With Items, each of Shown appears with its own label and text, in place of Text.
 	Shown []*boardpb.Entry
@@ -52,21 +53,22 @@ func Content(b *state.Board, c Part, nonce string) (string, *boardpb.Result) {
 	} else {
 		out.WriteString(leadOf(newest))
 	}
-	if n := len(c.Entries); n > 1 {
+	n := max(c.Count, len(c.Entries))
+	if n > 1 {
 		fmt.Fprintf(&out, ", %d items", n)
 	}
 	fmt.Fprintf(&out, ", bytes %d to %d of %d, %d lines", c.From, c.To, c.Bytes, c.Lines)
 	if c.Cut {
 		fmt.Fprintf(&out, " [cut here; for the rest read %s from_byte %d]", c.Key, c.To)
 	}
-	out.WriteString(wrong(b, c.Entries) + "\n")
+	out.WriteString(wrong(b, n, c.Entries...) + "\n")
 	for i, text := range c.Items {
 		e := c.Shown[i]
-		out.WriteString(leadOf(e) + wrong(b, c.Shown[i:i+1]) + "\n" + labelled("source", e.Source) + labelled("summary", e.Summary))
+		out.WriteString(leadOf(e) + wrong(b, 1, e) + "\n" + labelled("source", e.Source) + labelled("summary", e.Summary))
 		// Every line is quoted, so that no item can pass for the label of another.
 		out.WriteString("> " + strings.ReplaceAll(harmlessLines(text).text, "\n", "\n> ") + "\n")
 	}
-	if len(c.Entries) == 1 {
+	if n == 1 {
 		out.WriteString(labelled("source", newest.Source))
 	}
 	if len(c.Items) == 0 {
@@ -96,7 +98,7 @@ func Listing(b *state.Board, items []Listed, next, nonce string) (string, *board
 		if it.Count > 1 {
 			fmt.Fprintf(&out, " the newest of %d items", it.Count)
 		}
-		out.WriteString(wrong(b, []*boardpb.Entry{it.Entry}))
+		out.WriteString(wrong(b, 1, it.Entry))
 		if it.Entry.Summary != "" {
 			out.WriteString(": " + harmlessText(it.Entry.Summary).text)
 		}
@@ -111,8 +113,8 @@ func Listing(b *state.Board, items []Listed, next, nonce string) (string, *board
 	return out.String() + tag("/", nonce), nil
 }
 
-// wrong names the entries that were invalidated, or rest on such ones.
-func wrong(b *state.Board, entries []*boardpb.Entry) string {
+// wrong names the entries that were invalidated, or rest on such ones. They are among count items.
+func wrong(b *state.Board, count int, entries ...*boardpb.Entry) string {
 	if b.Invalidations() == 0 {
 		return ""
 	}
@@ -124,7 +126,7 @@ func wrong(b *state.Board, entries []*boardpb.Entry) string {
 		switch {
 		case m == nil:
 			continue
-		case state.MarkUnknown(m) && len(entries) == 1:
+		case state.MarkUnknown(m) && count == 1:
 			return rests(m)
 		case state.MarkUnknown(m): // counted apart, so that they don't crowd out what is known to be wrong
 			unknown++

@@ -118,10 +118,10 @@ func (m *matcher) meet(space *state.Space) meeting {
 
 func (m *matcher) match(c *state.Current) bool {
 	if c.Space < 0 {
-		return m.key(c.Entry.Key)
+		return m.key(c.Ref().Key)
 	}
 	at := &m.spaces[c.Space]
-	return at.meets != meetsNone && c.Head&at.mask == at.wanted && (at.meets != meetsSome || m.key(c.Entry.Key))
+	return at.meets != meetsNone && c.Head&at.mask == at.wanted && (at.meets != meetsSome || m.key(c.Ref().Key))
 }
 
 // short tells a pattern that is a prefix and any run behind it, inside one segment.

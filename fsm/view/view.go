@@ -90,14 +90,14 @@ type item struct {
 type bucket struct {
 	items  []*item
 	count  int
-	oldest *boardpb.Entry
+	oldest state.Current
 }
 
-func (k *bucket) add(b *state.Board, e *boardpb.Entry, place, most int) {
+func (k *bucket) add(b *state.Board, cur *state.Current, place, most int) {
 	if k.count++; len(k.items) <= most {
-		k.items = append(k.items, &item{board: b, entry: e, place: place})
+		k.items = append(k.items, &item{board: b, entry: cur.Load(), place: place})
 	}
-	k.oldest = e
+	k.oldest = *cur
 }
 
 // found is what a request matches, in the order of selection.
@@ -120,7 +120,7 @@ func (p *plan) candidates(b *state.Board) *found {
 	most, place := p.chars/shortestLine+1, 0
 	marked := b.Invalidations() > 0
 	each := func(cur state.Current) bool {
-		if marked && b.Invalidation(state.EntryRef(cur.Entry)) != nil {
+		if marked && b.Invalidation(cur.Ref().String()) != nil {
 			return true // hidden, and no lack: whoever looks for it finds it by its key (SPEC F-18)
 		}
 		place++
@@ -129,19 +129,19 @@ func (p *plan) candidates(b *state.Board) *found {
 			case placeNowhere:
 				return true
 			case placeRest:
-				c.rest.add(b, cur.Entry, place, most)
+				c.rest.add(b, &cur, place, most)
 				return true
 			}
 		}
 		for i := range p.pins {
 			if p.pins[i].match(&cur) {
-				c.pins[i].add(b, cur.Entry, place, most)
+				c.pins[i].add(b, &cur, place, most)
 				return true
 			}
 		}
 		for i := range p.subscribe {
 			if p.subscribe[i].match(&cur) {
-				c.rest.add(b, cur.Entry, place, most)
+				c.rest.add(b, &cur, place, most)
 				return true
 			}
 		}
@@ -153,7 +153,7 @@ func (p *plan) candidates(b *state.Board) *found {
 		}
 		return c
 	}
-	b.NewestFirst(func(cur state.Current) bool { return cur.Author == p.viewer && !p.mine || each(cur) })
+	b.NewestFirstLazily(func(cur state.Current) bool { return cur.Author == p.viewer && !p.mine || each(cur) })
 	return c
 }
 
@@ -170,9 +170,11 @@ func (p *plan) past(b *state.Board) (out []state.Current) {
 		if space == nil || !asked(key) {
 			return true
 		}
-		for _, e := range k.Current(space) {
-			if e.Author != p.name || p.mine {
-				out = append(out, space.Item(e))
+		var e boardpb.Entry
+		items := k.Items(space)
+		for i := range items.Len() {
+			if items.Read(i, &e); e.Author != p.name || p.mine {
+				out = append(out, items.Item(i, space))
 			}
 		}
 		return true
@@ -231,7 +233,7 @@ func (p *plan) fill(c *found, room, budget int) *selection {
 		shown++
 	}
 	if s.missing = c.rest.count - shown; s.missing > 0 {
-		s.miss(c.rest.items[shown].entry, c.rest.oldest)
+		s.miss(c.rest.items[shown].entry, c.rest.oldest.Load())
 	}
 	return s
 }
@@ -253,7 +255,7 @@ func (p *plan) fillPins(c *found, s *selection, half int) {
 		later = append(later, c.pins[i].items[taken:]...)
 		if c.pins[i].count > len(c.pins[i].items) {
 			s.missingPins += c.pins[i].count - len(c.pins[i].items)
-			s.miss(c.pins[i].oldest, c.pins[i].oldest)
+			s.miss(c.pins[i].oldest.Load(), c.pins[i].oldest.Load())
 		}
 	}
 	slices.SortFunc(later, func(x, y *item) int { return x.place - y.place })

@@ -47,12 +47,12 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 
 func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	c, refused := board.ContentOf(b, board.ContentQuery{Ref: q.Key, FromLine: q.FromLine, ToLine: q.ToLine,
-		FromByte: q.FromByte, ToByte: q.ToByte, LimitBytes: q.LimitBytes, Itemized: q.Itemized})
+		FromByte: q.FromByte, ToByte: q.ToByte, LimitBytes: q.LimitBytes, Itemized: q.Itemized, Sparse: true})
 	if refused != nil {
 		return board.Explain(refused)
 	}
 	out := &wirepb.ContentAnswer{Content: c.Text, From: c.From, To: c.To, Bytes: c.Bytes, Lines: c.Lines,
-		Truncated: c.To < c.Wanted, Count: uint64(len(c.Entries))}
+		Truncated: c.To < c.Wanted, Count: uint64(c.Count)}
 	if len(c.Entries) > 0 {
 		e := c.Entries[len(c.Entries)-1]
 		out.Exists, out.Version, out.Author, out.ActingFor = true, e.Version, e.Author, e.ActingFor
@@ -63,7 +63,7 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 		out.Marks, out.MarksOmitted = firstMarks(board.Marks(b, c.Entries...))
 	}
 	part := view.Part{Key: q.Key, Text: c.Text, Entries: c.Entries, From: c.From, To: c.To, Bytes: c.Bytes, Lines: c.Lines,
-		Cut: out.Truncated, Shown: c.Shown, Items: c.Items}
+		Cut: out.Truncated, Shown: c.Shown, Items: c.Items, Count: c.Count}
 	if out.Text, refused = view.Content(b, part, q.Nonce); refused != nil {
 		return board.Explain(refused)
 	}

@@ -320,7 +320,7 @@ func showingContent(b *state.Board, text string, a *wirepb.ContentAnswer) (all [
 		return []shown{{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: a.LastVersion, author: a.Author}}
 	}
 	k := b.Key(ref.Key)
-	return showing(k.Versions()[k.Find(a.FirstVersion):k.Find(a.LastVersion+1)]...)
+	return showing(k.History().Slice(k.Find(a.FirstVersion), k.Find(a.LastVersion+1)).Messages()...)
 }
 
 // showingPhase is a version of a phase that was sent with its data.

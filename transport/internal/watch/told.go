@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -53,23 +54,26 @@ const toldAtMost = 1024
 // telling is an event as the only one of a message.
 type telling struct {
 	Sending
-	entry  *boardpb.Entry
 	values bool
 }
 
 func (t *telling) event() *wirepb.WatchEvent { return t.GetEvents().Events[0] }
 
 // of answers the message of an event. What is asked for by its pointer is the same event, of the same
-// board and incarnation; only very old ones have a new one each time.
-func (t *tellings) of(e *boardpb.Event, entry *boardpb.Entry, values bool) *telling {
+// board and incarnation; only very old ones have a new one each time. key is nil unless the value is wanted.
+func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool) *telling {
+	retained := key.Retains(e.Version)
 	place := &t[(e.Rev+uint64(e.Sub))%toldAtMost]
 	if last := place.Load(); last != nil {
-		if m := last.Value(); m != nil && m.event().Event == e && m.entry == entry && m.values == values {
+		if m := last.Value(); m != nil && m.event().Event == e && (m.event().Entry != nil) == retained && m.values == values {
 			return m
 		}
 	}
-	one := &wirepb.WatchEvent{Event: e, Entry: entry, ValueGone: values && entry == nil && hasValue(e)}
-	m := &telling{Sending: Sending{WatchResponse: eventsOf(one)}, entry: entry, values: values}
+	one := &wirepb.WatchEvent{Event: e, ValueGone: values && !retained && hasValue(e)}
+	if retained {
+		one.Entry = key.Version(e.Version)
+	}
+	m := &telling{Sending: Sending{WatchResponse: eventsOf(one)}, values: values}
 	if bytes, err := proto.Marshal(m.WatchResponse); err == nil { // or the stream says what is wrong with it
 		m.bytes = mem.BufferSlice{mem.SliceBuffer(bytes)}
 	}

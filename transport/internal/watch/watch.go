@@ -392,11 +392,11 @@ func (w *watch) page(b *state.Board) (page []*telling, next uint64, compacted *b
 		if !w.query.Match(e) {
 			return true
 		}
-		var entry *boardpb.Entry
+		var key *state.Key
 		if w.values && hasValue(e) {
-			entry = b.EntryAt(e.Key, e.Version)
+			key = b.Key(e.Key)
 		}
-		m := w.hub.tellings.of(e, entry, w.values)
+		m := w.hub.tellings.of(e, key, w.values)
 		page, last = append(page, m), e.Rev
 		bytes += m.bytes.Len()
 		return true

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -28,15 +26,20 @@ func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 			refused.Rev = w.next
 			return refused
 		}
-		var page []*boardpb.Entry
+		var page []state.Entries
 		page, from, more = w.records(b, from)
 		if lost := board.Reached(b); lost != nil {
 			return lost
 		}
-		for _, e := range page {
-			m := &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: e}}
-			if cut := w.put(ctx, m); cut != nil {
-				return cut
+		for _, items := range page {
+			for i := range items.Len() {
+				e := items.At(i)
+				if !w.values {
+					e.Value = nil
+				}
+				if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: e}}); cut != nil {
+					return cut
+				}
 			}
 		}
 	}
@@ -46,29 +49,20 @@ func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 }
 
 // records collects the records of the next keys at or behind from.
-func (w *watch) records(b *state.Board, from string) (page []*boardpb.Entry, next string, more bool) {
+func (w *watch) records(b *state.Board, from string) (page []state.Entries, next string, more bool) {
+	count := 0
 	b.Keys(from, func(key string, k *state.Key) bool {
-		if len(page) >= snapshotPerPage {
+		if count >= snapshotPerPage {
 			next, more = key, true
 			return false
 		}
 		if !w.query.MatchKey(key) {
 			return true
 		}
-		for _, e := range board.Current(b, key, k) {
-			page = append(page, w.bare(e))
+		if items := k.Items(b.Schema().Find(key)); items.Len() > 0 {
+			page, count = append(page, items), count+items.Len()
 		}
 		return true
 	})
 	return page, next, more
-}
-
-// bare takes the value off unless values were asked for.
-func (w *watch) bare(e *boardpb.Entry) *boardpb.Entry {
-	if w.values {
-		return e
-	}
-	c := proto.Clone(e).(*boardpb.Entry)
-	c.Value = nil
-	return c
 }

@@ -1,0 +1,120 @@
+package fsm
+
+import (
+	"cmp"
+	"errors"
+	"io"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	groupFrames = 256
+	groupBytes  = 48 << 10 // a group is complete once it has so many
+	groupsAhead = 8        // read and not yet part of the state
+)
+
+// frameGroup is frames of a snapshot that are decoded together. Only the last one can be a page.
+type frameGroup struct {
+	bytes   []byte
+	ends    []int // of the frames in bytes
+	records []*boardpb.SnapshotRecord
+	page    state.Page
+	decoded chan error
+}
+
+func (g *frameGroup) decode() error {
+	from := 0
+	for _, end := range g.ends {
+		frame := g.bytes[from:end]
+		if state.IsPage(frame) {
+			return g.page.Decode(frame)
+		}
+		record := new(boardpb.SnapshotRecord)
+		if err := unmarshal(frame, record); err != nil {
+			return err
+		}
+		g.records, from = append(g.records, record), end
+	}
+	return nil
+}
+
+// load makes the records a part of the state, and the group empty.
+func (g *frameGroup) load(loader *state.Loader) (err error) {
+	for _, record := range g.records {
+		if err := loader.Load(record); err != nil {
+			return err
+		}
+	}
+	if len(g.records) < len(g.ends) {
+		err = loader.LoadPage(&g.page)
+	}
+	g.bytes, g.ends, g.records = g.bytes[:0], g.ends[:0], g.records[:0]
+	return err
+}
+
+// errStopped ends the reading of a snapshot that was refused.
+var errStopped = errors.New("the reader was stopped")
+
+// readState builds a state from a snapshot. It is complete and proved, or there is none. Others read
+// and decode records while this goroutine makes a state of those before: a node that restores
+// answers nobody.
+func readState(r io.Reader) (*state.State, error) {
+	loader := state.NewLoader()
+	groups, empty := make(chan *frameGroup, groupsAhead), make(chan *frameGroup, groupsAhead)
+	for range groupsAhead {
+		empty <- &frameGroup{decoded: make(chan error, 1)}
+	}
+	var header *boardpb.SnapshotHeader
+	var failed error
+	go func() {
+		defer close(groups)
+		header, failed = readGroups(r, groups, empty)
+	}()
+	var refused error
+	for g := range groups {
+		err := <-g.decoded
+		if refused != nil {
+			continue
+		}
+		if err == nil {
+			err = g.load(loader)
+		}
+		if refused = err; refused != nil {
+			close(empty)
+			continue
+		}
+		empty <- g
+	}
+	if err := cmp.Or(refused, failed); err != nil {
+		return nil, err
+	}
+	return loader.Finish(header)
+}
+
+// readGroups fills empty groups, and stops when there are none any more. Each is decoded while the next
+// ones are read.
+func readGroups(r io.Reader, groups chan<- *frameGroup, empty <-chan *frameGroup) (*boardpb.SnapshotHeader, error) {
+	g := <-empty
+	handOn := func() {
+		go func(g *frameGroup) { g.decoded <- g.decode() }(g) // readState waits for it
+		groups <- g
+	}
+	header, err := readFrames(r, func(body []byte) error {
+		if g == nil {
+			return errStopped
+		}
+		g.bytes = append(g.bytes, body...)
+		g.ends = append(g.ends, len(g.bytes))
+		if len(g.bytes) >= groupBytes || len(g.ends) == groupFrames || state.IsPage(body) {
+			handOn()
+			g = <-empty
+		}
+		return nil
+	})
+	if err == nil && g != nil {
+		handOn()
+	}
+	return header, err
+}

@@ -1,0 +1,131 @@
+package state
+
+import (
+	"unsafe"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// packed is one stored entry, lease or kept result: this header, and behind it in the same allocation
+// the bytes that its digest covers and that a snapshot copies. It holds no pointer, so the garbage
+// collector never reads it, and it is freed on its own, so it pins no other record. It never changes.
+//
+// This file has all the unsafe code of the state machine. Only pack may create a packed.
+type packed struct {
+	sum     Sum
+	Rev     uint64
+	Version uint64 // of an entry; a lease has its status here
+	size    uint32
+
+	Deleted, Appended, First, cites bool
+}
+
+const packedHeader = unsafe.Sizeof(packed{})
+
+// pack keeps the record that the encoder has just written.
+func (e *encoder) pack(header packed) *packed {
+	text := e.written()
+	words := make([]uint64, (int(packedHeader)+len(text)+7)/8) // words align the header
+	p := (*packed)(unsafe.Pointer(&words[0]))
+	*p = header
+	p.size = uint32(len(text))
+	copy(p.text(), text)
+	return p
+}
+
+func (p *packed) text() []byte {
+	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(p), packedHeader)), p.size)
+}
+
+// sharedString is b without a copy. Nobody may change b while the string is in use.
+func sharedString(b []byte) string {
+	if len(b) == 0 {
+		return ""
+	}
+	return unsafe.String(&b[0], len(b))
+}
+
+// sharedUpTo is the size up to which a record lends its bytes to the strings of a message. Whoever keeps
+// such a string keeps the whole record, so a larger one hands out copies.
+const sharedUpTo = 1024
+
+func (p *packed) reader() reader { return reader{b: p.text(), share: p.size <= sharedUpTo} }
+
+func (p *packed) digest() Sum        { return p.sum }
+func (p *packed) GetRev() uint64     { return p.Rev }
+func (p *packed) GetVersion() uint64 { return p.Version }
+func (p *packed) isDeleted() bool    { return p.Deleted }
+
+func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Version) }
+
+func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
+	return e.pack(packed{sum: e.entry(board, v), Rev: v.Rev, Version: v.Version,
+		Deleted: v.Deleted, Appended: v.Appended, First: v.First, cites: len(v.Cites) > 0})
+}
+
+func (e *encoder) packLease(board string, v *boardpb.Lease) *packed {
+	return e.pack(packed{sum: e.lease(board, v), Rev: v.Rev, Version: uint64(v.Status()), First: v.First})
+}
+
+func (e *encoder) packKept(board string, v *boardpb.Kept) *packed {
+	return e.pack(packed{sum: e.kept(board, v)})
+}
+
+// key is the first field of each kind of record. The caller must copy it in order to keep it.
+func (p *packed) key() string {
+	r := reader{b: p.text(), share: true}
+	return r.str()
+}
+
+// author is that of an entry. The caller must copy it in order to keep it.
+func (p *packed) author() string {
+	r := reader{b: p.text(), share: true}
+	_, _, _, _ = r.bytes(), r.u64(), r.bytes(), r.flag()
+	return r.str()
+}
+
+func (p *packed) leaseState() boardpb.LeaseState {
+	r := reader{b: p.text()}
+	r.bytes()
+	return boardpb.LeaseState(r.u64())
+}
+
+// entryBytes is EntryBytes.
+func (p *packed) entryBytes() uint64 {
+	var e boardpb.Entry
+	r := reader{b: p.text(), share: true}
+	r.entry(&e)
+	return EntryBytes(&e)
+}
+
+// entry, lease and kept make a new message at each call, or nil of nil.
+func (p *packed) entry() *boardpb.Entry {
+	if p == nil {
+		return nil
+	}
+	e := new(boardpb.Entry)
+	p.readEntry(e)
+	return e
+}
+
+func (p *packed) lease() *boardpb.Lease {
+	if p == nil {
+		return nil
+	}
+	l := new(boardpb.Lease)
+	p.readLease(l)
+	return l
+}
+
+func (p *packed) kept() *boardpb.Kept {
+	if p == nil {
+		return nil
+	}
+	k := new(boardpb.Kept)
+	p.readKept(k)
+	return k
+}
+
+func (p *packed) readEntry(e *boardpb.Entry) { r := p.reader(); r.entry(e) }
+func (p *packed) readLease(l *boardpb.Lease) { r := p.reader(); r.lease(l) }
+func (p *packed) readKept(k *boardpb.Kept)   { r := p.reader(); r.kept(k) }
