@@ -122,7 +122,6 @@ type Client struct {
 	lanes      *lanes
 	phaseWaits turn // has maxPhaseWaits places
 	sleptSince func(time.Time) time.Duration
-	buffers    sync.Pool // of *[]byte, so that checkEncoding makes no garbage
 
 	mu     sync.Mutex
 	closed bool
@@ -172,7 +171,6 @@ func (c *Client) open() (err error) {
 
 func newClient(cfg Config) *Client {
 	c := &Client{cfg: cfg, boards: map[string]*Board{}, lanes: newLanes(), phaseWaits: make(turn, maxPhaseWaits), sleptSince: platform.SleptSince}
-	c.buffers.New = func() any { return new([]byte) }
 	base, cancel := context.WithCancel(context.Background())
 	md := metadata.Pairs("x-raftboard-client", cfg.Name, "raftboard-level", featureLevel)
 	if cfg.As != "" {

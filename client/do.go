@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -22,8 +21,9 @@ const shortestTry = 50 * time.Millisecond
 
 // request is one call as do.go sees it: what to send, and what may be done with it.
 type request struct {
-	apply *wirepb.ApplyRequest
-	read  *wirepb.ReadRequest
+	apply   *wirepb.ApplyRequest
+	read    *wirepb.ReadRequest
+	encoded []byte // either one as a field of a SessionRequest
 	// repeat: safe to send again after its answer was lost, because it carries an
 	// identity, or changes nothing, or changes nothing twice.
 	repeat bool
@@ -82,7 +82,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	if c.node != nil {
 		return c.callInProcess(ctx, req)
 	}
-	if err := cmp.Or(c.checkEncoding(req.apply), c.checkEncoding(req.read)); err != nil {
+	if err := req.encode(); err != nil {
 		return answer{}, err
 	}
 	start := time.Now()
@@ -137,6 +137,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 			if planted.Bug("M14") { // the bug: the next try has no identity
 				req.apply = &wirepb.ApplyRequest{Command: proto.CloneOf(req.apply.Command)}
 				req.apply.Command.Seq, req.apply.Command.IdempotencyKey = 0, ""
+				_ = req.encode()
 			}
 			if !req.repeat {
 				return answer{}, unanswered(proposed, err, "the answer of %s was lost: %v", ans.from, err)
@@ -234,7 +235,7 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 	resp, at, sent, err := s.call(ctx, d-time.Since(began), req.onSession(d), req.held)
 	if err == nil {
 		ans, v := e.judge(req, resp)
-		if ans.result != nil && e.c.tokens().replaced(s.token, &Error{Result: ans.result}) {
+		if ans.result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED && e.c.tokens().replaced(s.token, &Error{Result: ans.result}) {
 			e.drop(s) // the next call must not wait until the claims that wait on s are over
 			s.finish(errTokenReplaced)
 			return ans, notDone, errTokenReplaced
@@ -270,11 +271,7 @@ var errSilent = errors.New("took the call and did not answer in time")
 // try has, so that its own word (queued: not done; proposed: unknown) arrives in time.
 func (r request) onSession(d time.Duration) *wirepb.SessionRequest {
 	msg := &wirepb.SessionRequest{TimeoutMs: max(d*9/10, time.Millisecond).Milliseconds()}
-	if r.read != nil {
-		msg.Call = &wirepb.SessionRequest_Read{Read: r.read}
-	} else {
-		msg.Call = &wirepb.SessionRequest_Apply{Apply: r.apply}
-	}
+	msg.ProtoReflect().SetUnknown(r.encoded) // protobuf sends these bytes as they are
 	return msg
 }
 

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
@@ -16,10 +17,30 @@ import (
 // checkEncoding refuses a request with a string that is not UTF-8. gRPC cannot encode it, and would
 // break the stream that other calls share, at every try.
 func (c *Client) checkEncoding(request proto.Message) error {
-	buffer := c.buffers.Get().(*[]byte)
-	defer c.buffers.Put(buffer)
-	var err error
-	*buffer, err = proto.MarshalOptions{}.MarshalAppend((*buffer)[:0], request) // much faster than the walk below
+	_, err := proto.Marshal(request)
+	return encodingError(request, err)
+}
+
+// The numbers of the calls in a SessionRequest.
+const (
+	applyField = 10
+	readField  = 11
+)
+
+// encode checks a call as checkEncoding does, and keeps its bytes for every try.
+func (r *request) encode() (err error) {
+	field, call := protowire.Number(applyField), proto.Message(r.apply)
+	if r.read != nil {
+		field, call = readField, r.read
+	}
+	size := proto.Size(call)
+	head := protowire.AppendVarint(protowire.AppendTag(make([]byte, 0, size+packedExtra), field, protowire.BytesType), uint64(size))
+	r.encoded, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(head, call)
+	return encodingError(call, err)
+}
+
+// encodingError names the field for which a request could not be encoded.
+func encodingError(request proto.Message, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -259,7 +259,7 @@ func (c *completion) decode(b []byte) bool {
 		case f.is(2, protowire.VarintType):
 			o.Generation = f.number
 		case f.is(3, protowire.BytesType):
-			o.Result = bytes.Clone(f.bytes)
+			o.Result = slices.Clip(f.bytes)
 		case f.is(4, protowire.BytesType):
 			o.ResultsKey, ok = text(f.bytes)
 		case f.is(6, protowire.BytesType):

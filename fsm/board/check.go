@@ -265,8 +265,10 @@ func unknownIn(m protoreflect.Message, at string) string {
 			}
 		}
 	}
-	for i := range fields.Len() {
-		if f := fields.Get(i); f.Message() != nil && f.ContainingOneof() == nil && m.Has(f) {
+	for i, n := 0, fields.Len(); i < n; i++ {
+		if f := fields.Get(i); f.ContainingOneof() != nil {
+			i += f.ContainingOneof().Fields().Len() - 1 // the arms of a oneof are declared together
+		} else if f.Message() != nil && m.Has(f) {
 			if found := unknownField(m, f, at); found != "" {
 				return found
 			}

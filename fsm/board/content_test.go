@@ -24,7 +24,7 @@ func TestThePartsOfAContentAreTheContent(t *testing.T) {
 		limit := rapid.Uint64Range(utf8.UTFMax, 20).Draw(t, "limit")
 		var got strings.Builder
 		for at := uint64(0); ; {
-			c := &Content{Entries: entries}
+			c := &Content{Entries: entries, Count: len(entries)}
 			from, to := c.measure(ContentQuery{FromByte: at})
 			c.take(from, to, limit)
 			if c.From != at || c.To-c.From > limit || !utf8.ValidString(c.Text) || c.Bytes != uint64(len(whole)) {
@@ -45,7 +45,7 @@ func TestThePartsOfAContentAreTheContent(t *testing.T) {
 		lines := strings.Split(whole, "\n")
 		first := rapid.IntRange(1, len(lines)).Draw(t, "first")
 		last := rapid.IntRange(first, len(lines)).Draw(t, "last")
-		c := &Content{Entries: entries}
+		c := &Content{Entries: entries, Count: len(entries)}
 		from, to := c.measure(ContentQuery{FromLine: uint64(first), ToLine: uint64(last)})
 		c.take(from, to, 1<<20)
 		if want := strings.Join(lines[first-1:last], "\n"); c.Text != want || c.To != c.Wanted {
@@ -61,7 +61,7 @@ func BenchmarkContentOfALongLog(b *testing.B) {
 		entries = append(entries, &boardpb.Entry{Value: []byte(`"` + strings.Repeat("x", 100) + `"`)})
 	}
 	for b.Loop() {
-		c := &Content{Entries: entries}
+		c := &Content{Entries: entries, Count: len(entries)}
 		_, to := c.measure(ContentQuery{})
 		c.take(to-contentDefault, to, contentDefault)
 		if len(c.Text) != contentDefault {

@@ -2,6 +2,7 @@ package board
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"unicode/utf8"
 
@@ -212,6 +213,7 @@ func (s *jsonScan) remember(name []byte) (isNew bool) {
 func (s *jsonScan) text() (escaped, ok bool) {
 	s.at++
 	for {
+		s.at += plainPrefix(s.v[s.at:])
 		run, high := s.at, byte(0)
 		for _, c := range s.v[run:] {
 			if c < ' ' || c == '"' || c == '\\' {
@@ -241,6 +243,19 @@ func (s *jsonScan) text() (escaped, ok bool) {
 			return escaped, s.bad(s.at, fmt.Sprintf("control character 0x%02x in a string; write \\u%04x", c, c))
 		}
 	}
+}
+
+// plainPrefix counts, eight at a time, the leading bytes that are ASCII and no control character, quote or backslash.
+func plainPrefix(b []byte) (n int) {
+	const ones = 0x0101010101010101
+	for ; n+8 <= len(b); n += 8 {
+		// Each subtraction sets the high bit of the first byte that is below its operand.
+		w := binary.LittleEndian.Uint64(b[n:])
+		if (w|(w-ones*' ')|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&(ones*0x80) != 0 {
+			break
+		}
+	}
+	return n
 }
 
 // escape reads one escape, a surrogate pair as one.

@@ -170,15 +170,18 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	if old == nil && !x.MakeRoom(key, state.LeaseBytes) {
 		return fullBoard(x, key, state.LeaseBytes)
 	}
-	next := &boardpb.Lease{Key: key, Generation: x.FirstGeneration(key), Posted: x.Key(key).Live()}
+	var next *boardpb.Lease
 	if old != nil {
 		next = state.CloneLease(old)
+	} else {
+		next = &boardpb.Lease{Key: key, Generation: x.FirstGeneration(key), Posted: x.Key(key).Live()}
 	}
 	ms := x.LeaseDefault(space)
 	if duration != nil {
 		ms = *duration
 	}
-	ev := &boardpb.Event{Kind: boardpb.Kind_KIND_CLAIM, Surface: boardpb.Surface_SURFACE_LEASE, Key: key}
+	ev := x.NewEvent()
+	ev.Kind, ev.Surface = boardpb.Kind_KIND_CLAIM, boardpb.Surface_SURFACE_LEASE
 	_, lock := state.PhaseOf(key)
 	if lock {
 		ev.Kind, ev.Surface = boardpb.Kind_KIND_PHASE_LOCK, boardpb.Surface_SURFACE_PHASE

@@ -115,9 +115,34 @@ func checkFirst[O any](first, rest func(O) *boardpb.Result) func(O) *boardpb.Res
 }
 
 // operationOf returns the descriptor and the message of a Command's or a TxnOp's Op.
-func operationOf(arm any) (*descriptor, any) {
-	if arm == nil {
+func operationOf(arm any) (*descriptor, any) { return finder(listFinder{}).byArm(arm) }
+
+// descriptorOf finds an operation by its message.
+func descriptorOf(o any) *descriptor { return finder(listFinder{}).byMessage(o) }
+
+// finder searches the list of operations. Functions in the list use it too, which Go would reject as an
+// initialization cycle if the calls did not go through an interface.
+type finder interface {
+	byArm(any) (*descriptor, any)
+	byMessage(any) *descriptor
+}
+
+type listFinder struct{}
+
+func (listFinder) byMessage(o any) *descriptor { return operations[reflect.TypeOf(o)] }
+
+func (listFinder) byArm(arm any) (*descriptor, any) {
+	switch o := arm.(type) { // each command asks many times, so the most frequent ones skip the lookup
+	case nil:
 		return noOp, (*boardpb.TxnOp)(nil)
+	case *boardpb.Command_Set:
+		return setOp, o.Set
+	case *boardpb.Command_Append:
+		return appendOp, o.Append
+	case *boardpb.Command_Claim:
+		return claimOp, o.Claim
+	case *boardpb.Command_Complete:
+		return completeOp, o.Complete
 	}
 	o := reflect.ValueOf(arm).Elem().Field(0).Interface() // protobuf wraps each arm in a struct of one field
 	return descriptorOf(o), o

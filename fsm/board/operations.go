@@ -31,11 +31,3 @@ func byMessage(list ...*descriptor) map[reflect.Type]*descriptor {
 	}
 	return index
 }
-
-// descriptorOf finds an operation by its message. Functions in the list call it too, which Go would reject
-// as an initialization cycle if the call did not go through an interface.
-func descriptorOf(o any) *descriptor { return interface{ find(any) *descriptor }(finder{}).find(o) }
-
-type finder struct{}
-
-func (finder) find(o any) *descriptor { return operations[reflect.TypeOf(o)] }

@@ -8,18 +8,25 @@ type pool[T any, M interface {
 	*T
 	Reset()
 }] struct {
-	room []M
-	used int // of them
+	room  []M
+	used  int // of them
+	fresh []T // never handed out
 }
 
-const poolKept = 64
+const (
+	poolKept = 64
+	poolSlab = 8 // messages in one allocation; few, since whoever keeps one keeps them all
+)
 
 func (p *pool[T, M]) next() M {
 	if p.used == len(p.room) {
 		p.room = append(p.room, nil)
 	}
 	if p.room[p.used] == nil {
-		p.room[p.used] = new(T)
+		if len(p.fresh) == 0 {
+			p.fresh = make([]T, poolSlab)
+		}
+		p.room[p.used], p.fresh = &p.fresh[0], p.fresh[1:]
 	}
 	p.used++
 	return p.room[p.used-1]
