@@ -326,7 +326,7 @@ func followPost(x *state.Txn, key string, lease *boardpb.Lease) {
 			x.PutLease(next)
 		}
 	case l == nil:
-		x.PutLease(&boardpb.Lease{Key: key, State: free, Generation: x.FirstGeneration(key), Posted: posted, Rev: x.Rev()})
+		x.PutLease(x.CloneLease(&boardpb.Lease{Key: key, State: free, Generation: x.FirstGeneration(key), Posted: posted, Rev: x.Rev()}))
 	case l.Posted != posted:
 		next := state.CloneLease(l)
 		next.Posted, next.Rev = posted, x.Rev()

@@ -111,7 +111,7 @@ func OtherFence(x *state.Txn, ref *boardpb.LeaseRef) *boardpb.Result {
 
 // renew extends a live lease by its own duration, or by the given one, and never shortens it.
 func renew(x *state.Txn, l *boardpb.Lease, extend *int64) *boardpb.Lease {
-	next := state.CloneLease(l)
+	next := x.CloneLease(l)
 	by := l.DurationMs
 	if extend != nil {
 		by = *extend
@@ -125,7 +125,7 @@ func renew(x *state.Txn, l *boardpb.Lease, extend *int64) *boardpb.Lease {
 // endLease ends a live lease: the item is free again unless state says otherwise, the
 // next claimant finds what this one left, and a holder who did not end it is told.
 func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boardpb.EndedBy, reason string) *boardpb.Lease {
-	next := state.CloneLease(l)
+	next := x.CloneLease(l)
 	next.State, next.EndedBy, next.Reason = to, cause, reason
 	switch {
 	case x.Key(l.Key).Deleted():

@@ -172,7 +172,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	}
 	var next *boardpb.Lease
 	if old != nil {
-		next = state.CloneLease(old)
+		next = x.CloneLease(old)
 	} else {
 		next = &boardpb.Lease{Key: key, Generation: x.FirstGeneration(key), Posted: x.Key(key).Live()}
 	}
@@ -217,7 +217,8 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 
 func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 	expires := EffectiveExpiry(l, x.Loop(l.Loop))
-	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, DurationMs: l.DurationMs,
+	r := x.NewResult()
+	*r = boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, DurationMs: l.DurationMs,
 		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Previous: l.Previous}
 	if k := x.Key(l.Key); k.Live() {
 		describeKey(r, k)
@@ -272,7 +273,7 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 		return r
 	}
 	if o.Refund && l.Attempts > 0 {
-		l = state.CloneLease(l)
+		l = x.CloneLease(l)
 		l.Attempts--
 	}
 	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "")
@@ -294,26 +295,26 @@ func Complete(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
-	if o.Result != nil {
-		stored := storeResult(x, o)
-		if stored.Outcome != boardpb.Outcome_OUTCOME_OK {
-			return stored
-		}
-		out.Version, out.ResultRef = stored.Version, resultRef(o, stored.Version)
+	var out *boardpb.Result
+	if o.Result == nil {
+		out = x.NewResult()
+	} else if out = storeResult(x, o); out.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return out
+	} else {
 		l = x.Lease(o.Key)
 	}
+	*out = boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, Version: out.Version, ResultRef: resultRef(o, out.Version)}
 	to := done
 	if x.Key(o.Key).Deleted() {
 		to = free // its holder deleted the item: posting it again is new work
 	}
-	next := state.CloneLease(endLease(x, l, to, boardpb.EndedBy_ENDED_BY_COMPLETED, ""))
-	next.ResultRef = out.ResultRef
-	x.PutLease(next)
+	endLease(x, l, to, boardpb.EndedBy_ENDED_BY_COMPLETED, "").ResultRef = out.ResultRef // the staged copy
 	x.Counters().Completes++
 	x.Use(o.Key, func(u *boardpb.Usage) { state.Worked(u, x.T()-l.AcquiredTMs) })
-	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_COMPLETE, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key,
-		Generation: o.Generation, Version: x.Key(o.Key).NewestVersion(), Cause: boardpb.EndedBy_ENDED_BY_COMPLETED, Holder: l.Owner})
+	ev := x.NewEvent()
+	*ev = boardpb.Event{Kind: boardpb.Kind_KIND_COMPLETE, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key,
+		Generation: o.Generation, Version: x.Key(o.Key).NewestVersion(), Cause: boardpb.EndedBy_ENDED_BY_COMPLETED, Holder: l.Owner}
+	x.Emit(ev)
 	return out
 }
 
@@ -338,10 +339,9 @@ func resultsAllowed(x *state.Txn, key string) *boardpb.Result {
 }
 
 func storeResult(x *state.Txn, o *boardpb.Complete) *boardpb.Result {
-	w := write{key: o.ResultsKey, value: o.Result, overwrite: true, always: true, cites: o.Cites,
-		forClaim: &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}}
-	if w.key == "" {
-		w.key, w.generation, w.forClaim = o.Key, o.Generation, nil
+	w := write{key: o.Key, generation: o.Generation, value: o.Result, overwrite: true, always: true, cites: o.Cites}
+	if o.ResultsKey != "" {
+		w.key, w.generation, w.forClaim = o.ResultsKey, 0, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}
 	}
 	return put(x, w)
 }
@@ -361,7 +361,7 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 	}
 	l = endLease(x, l, to, boardpb.EndedBy_ENDED_BY_FAILED, o.Reason)
 	if o.RetryAfterMs > 0 && l.State == free {
-		next := state.CloneLease(l)
+		next := x.CloneLease(l)
 		next.FreeTMs = x.T() + o.RetryAfterMs
 		x.PutLease(next)
 	}
@@ -375,7 +375,7 @@ func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	next := state.CloneLease(l)
+	next := x.CloneLease(l)
 	next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
 	next.Rev = x.Rev()
 	x.PutLease(next)
@@ -392,7 +392,7 @@ func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	next := state.CloneLease(l)
+	next := x.CloneLease(l)
 	next.State, next.EndedBy, next.Reason, next.Attempts = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", 0
 	next.Rev = x.Rev()
 	x.PutLease(next)
@@ -406,7 +406,7 @@ func ForceRelease(x *state.Txn, o *boardpb.ForceRelease) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	next := state.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_FORCED, o.Reason))
+	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_FORCED, o.Reason))
 	next.Generation = x.NextGeneration(o.Key, next.Generation)
 	x.PutLease(next)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_FORCE_RELEASE, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key,

@@ -19,18 +19,26 @@ func copyLoop(to, l *boardpb.Loop) *boardpb.Loop {
 
 // CloneLoop copies a loop that this Txn will put, into one that nobody has any more if there is one.
 func (x *Txn) CloneLoop(l *boardpb.Loop) *boardpb.Loop {
-	n := len(x.s.spare)
-	if n == 0 {
-		return CloneLoop(l)
+	if len(x.s.spare) == 0 {
+		x.s.spare = append(x.s.spare, new(boardpb.Loop))
 	}
+	n := len(x.s.spare)
 	to := x.s.spare[n-1]
 	x.s.spare[n-1], x.s.spare = nil, x.s.spare[:n-1]
+	if len(x.loopCopies) < sparesKept {
+		x.loopCopies = append(x.loopCopies, to)
+	}
 	return copyLoop(to, l)
 }
 
 // CloneLease copies a lease record.
-func CloneLease(l *boardpb.Lease) *boardpb.Lease {
-	return &boardpb.Lease{
+func CloneLease(l *boardpb.Lease) *boardpb.Lease { return copyLease(new(boardpb.Lease), l) }
+
+// CloneLease copies a lease that this Txn will put. The next Txn uses its memory again.
+func (x *Txn) CloneLease(l *boardpb.Lease) *boardpb.Lease { return copyLease(x.s.leases.next(), l) }
+
+func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
+	*to = boardpb.Lease{
 		Key: l.Key, State: l.State, Generation: l.Generation, Owner: l.Owner, Loop: l.Loop,
 		AcquiredTMs: l.AcquiredTMs, AcquiredWallMs: l.AcquiredWallMs, HeartbeatTMs: l.HeartbeatTMs,
 		ExpiresTMs: l.ExpiresTMs, DurationMs: l.DurationMs, GrantSeq: l.GrantSeq, LetGo: l.LetGo,
@@ -41,6 +49,7 @@ func CloneLease(l *boardpb.Lease) *boardpb.Lease {
 		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
 		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted, DelayMs: l.DelayMs,
 	}
+	return to
 }
 
 // cloneCluster copies the cluster record; its lists are shared.

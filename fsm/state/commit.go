@@ -183,7 +183,9 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 	if d, ok := leaseDeadline(b, l); ok {
 		s.deadlines.Delete(d)
 		b.due.Delete(d)
-		s.delays.Delete(d)
+		if d.Kind == DeadlineDelay {
+			s.delays.Delete(d)
+		}
 	}
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		b.holdings.Delete(holding(l))
@@ -207,6 +209,11 @@ func (x *Txn) commitLoops(at uint64) {
 		}
 		if !fresh && old != ch.v && len(x.s.spare) < sparesKept {
 			x.s.spare = append(x.s.spare, old) // no View shows it, and no Txn is open but this one
+		}
+	}
+	for _, l := range x.loopCopies {
+		if ch := loopTable.staged(x).lookup(l.Id); ch != nil && ch.v != l && len(x.s.spare) < sparesKept {
+			x.s.spare = append(x.s.spare, l) // a later copy took its place
 		}
 	}
 }

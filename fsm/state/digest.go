@@ -38,9 +38,21 @@ func (e *encoder) start(kind byte, board string) {
 	e.header = len(e.b)
 }
 
-func (e *encoder) u64(v uint64)   { e.b = binary.AppendUvarint(e.b, v) }
-func (e *encoder) i64(v int64)    { e.b = binary.AppendVarint(e.b, v) }
-func (e *encoder) str(s string)   { e.u64(uint64(len(s))); e.b = append(e.b, s...) }
+func (e *encoder) u64(v uint64) {
+	for ; v >= 0x80; v >>= 7 { // appending in place stores no pointer, as binary.AppendUvarint would
+		e.b = append(e.b, byte(v)|0x80)
+	}
+	e.b = append(e.b, byte(v))
+}
+
+func (e *encoder) i64(v int64) { e.u64(uint64(v<<1 ^ v>>63)) }
+
+func (e *encoder) str(s string) {
+	if e.u64(uint64(len(s))); s != "" {
+		e.b = append(e.b, s...)
+	}
+}
+
 func (e *encoder) bytes(s []byte) { e.u64(uint64(len(s))); e.b = append(e.b, s...) }
 func (e *encoder) strs(ss []string) {
 	e.u64(uint64(len(ss)))

@@ -99,17 +99,10 @@ func (x *Txn) dropMarks(limit int, more func() bool) {
 
 // followCites keeps who cites what, both ways in one order: "cited NUL citing".
 func (b *board) followCites(old, k *Key) {
-	var oldest uint64 = 1<<64 - 1
-	if k != nil {
-		oldest = k.versions[0].Version
-	}
 	known := uint64(0)
 	if old != nil {
 		known = old.newest().Version
-		for _, e := range old.versions {
-			if e.Version >= oldest {
-				break
-			}
+		for _, e := range old.droppedIn(k) {
 			b.citePacked(e, false)
 			if markTable.on(b).len() > 0 {
 				b.followMark(EntryRef(e.entry()))

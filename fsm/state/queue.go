@@ -61,7 +61,7 @@ func (q *readyQueue) add(l *boardpb.Lease) {
 	if q.byPriority == nil {
 		q.byPriority = make([]btree.Map[uint64, string], LastPriority+1)
 	}
-	q.byPriority[Priority(l)].Set(l.QueuePos, l.Key)
+	q.byPriority[Priority(l)].Load(l.QueuePos, l.Key)
 }
 
 func (q *readyQueue) remove(l *boardpb.Lease) {

@@ -72,38 +72,44 @@ func (c Current) Newer(than Current) int {
 // authors numbers those whose items are current, so that a walk compares numbers. A number
 // is given anew when the last item of its name is gone, and means nothing outside a View.
 type authors struct {
-	byName map[string]*authored
-	last   uint32
-	index  btree.Map[string, uint32] // what readers get a copy of; changes when a name comes or goes
+	byName   map[string]*authored
+	byNumber map[uint32]*authored
+	last     uint32
+	index    btree.Map[string, uint32] // what readers get a copy of; changes when a name comes or goes
 }
 
 type authored struct {
+	name   string
 	number uint32
 	items  int
 }
 
-func newAuthors() authors { return authors{byName: map[string]*authored{}} }
+func newAuthors() authors {
+	return authors{byName: map[string]*authored{}, byNumber: map[uint32]*authored{}}
+}
 
 func (a *authors) add(name string) uint32 {
 	who := a.byName[name]
 	if who == nil {
-		a.last++
+		for a.last++; a.last == 0 || a.byNumber[a.last] != nil; { // the numbers wrap around
+			a.last++
+		}
 		name = strings.Clone(name) // it is a part of a record
-		who = &authored{number: a.last}
-		a.byName[name] = who
+		who = &authored{name: name, number: a.last}
+		a.byName[name], a.byNumber[who.number] = who, who
 		a.index.Set(name, who.number)
 	}
 	who.items++
 	return who.number
 }
 
-func (a *authors) forget(name string) {
-	if who := a.byName[name]; who.items > 1 {
-		who.items--
-		return
+func (a *authors) forget(number uint32) {
+	who := a.byNumber[number]
+	if who.items--; who.items == 0 {
+		delete(a.byName, who.name)
+		delete(a.byNumber, number)
+		a.index.Delete(who.name)
 	}
-	delete(a.byName, name)
-	a.index.Delete(name)
 }
 
 // followCurrent moves one key's items along with its record. It costs what changed: one
@@ -195,8 +201,8 @@ func (b *board) item(space *Space, key string, e *packed) Current {
 }
 
 func (b *board) forgetCurrent(at uint64, e *packed) {
-	if b.current.remove(at, e, entryTable.on(b).garbage) > 0 {
-		b.authors.forget(e.author())
+	if author := b.current.remove(at, e, entryTable.on(b).garbage); author > 0 {
+		b.authors.forget(author)
 	}
 }
 

@@ -200,28 +200,23 @@ func (x *Txn) trimEvents(log *eventLog, trimmed *uint64) {
 
 // followVersions keeps the order of replaced versions of set-like keys.
 func (b *board) followVersions(key string, old, k *Key) {
-	var oldest, known uint64 = 1<<64 - 1, 0
-	if k != nil {
-		oldest = k.versions[0].Version
-	}
-	if k.HasAppended() {
-		oldest = 1<<64 - 1 // none of its versions may be given up any more
-	}
+	known := uint64(0)
 	if old != nil && !old.HasAppended() {
 		known = old.newest().Version
-		for i, e := range old.versions[:len(old.versions)-1] {
-			if e.Version >= oldest {
-				break
-			}
+		gone := old.droppedIn(k)
+		if k.HasAppended() {
+			gone = old.versions // none of its versions may be given up any more
+		}
+		for i, e := range gone[:min(len(gone), len(old.versions)-1)] {
 			b.old.Delete(replaced{old.versions[i+1].Rev, e.Version, key})
 		}
 	}
 	if k == nil || k.HasAppended() || !b.setLike(key) {
 		return
 	}
-	for i := len(k.versions) - 2; i >= 0 && k.versions[i].Version >= known; i-- {
+	for i := len(k.versions) - 1; i > 0 && k.versions[i].Version > known; i-- {
 		b.meter.spend(1)
-		b.old.Set(replaced{k.versions[i+1].Rev, k.versions[i].Version, key})
+		b.old.Load(replaced{k.versions[i].Rev, k.versions[i-1].Version, key})
 	}
 }
 

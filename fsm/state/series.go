@@ -99,6 +99,20 @@ func (k *Key) add(e *packed) {
 	k.push(e)
 }
 
+// droppedIn lists the versions that a later Key no longer has. It reads none of them: they are rarely in the cache.
+func (k *Key) droppedIn(later *Key) []*packed {
+	if later == nil {
+		return k.versions
+	}
+	if &later.versions[0] == &k.versions[0] {
+		return nil
+	}
+	if i := slices.Index(k.versions, later.versions[0]); i >= 0 {
+		return k.versions[:i]
+	}
+	return k.versions
+}
+
 func (k *Key) deleted() uint64 {
 	if k.marks == nil {
 		return 0
@@ -339,6 +353,6 @@ func followStates[V dated](b *board, of stateOf, old, rec *states[V]) {
 	}
 	for i := from; i < len(after); i++ {
 		b.meter.spend(1)
-		b.old.Set(replaced{rec.replacedAt(i), of.kind, of.key})
+		b.old.Load(replaced{rec.replacedAt(i), of.kind, of.key})
 	}
 }

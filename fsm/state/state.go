@@ -33,6 +33,7 @@ type State struct {
 	unhashed      []unhashed
 	spare         []*boardpb.Loop // values that nobody has any more, to be used again
 	results       pool[boardpb.Result, *boardpb.Result]
+	leases        pool[boardpb.Lease, *boardpb.Lease]
 	emitted       pool[boardpb.Event, *boardpb.Event]
 	answer        pool[pooledAnswer, *pooledAnswer]
 	recordSum     Sum      // of the cluster record but its time
@@ -223,8 +224,11 @@ type Deadline struct {
 	ID    string
 }
 
+// smallNodes is the degree of trees that lose an item for each that they get: a deletion shifts a whole node.
+const smallNodes = 8
+
 func newDeadlines() *btree.BTreeG[Deadline] {
-	return btree.NewBTreeGOptions(Deadline.before, btree.Options{NoLocks: true})
+	return btree.NewBTreeGOptions(Deadline.before, btree.Options{NoLocks: true, Degree: smallNodes})
 }
 
 // DeadlineKind says what a deadline is about.

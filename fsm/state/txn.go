@@ -25,6 +25,8 @@ type Txn struct {
 	answers []answered
 	events  []*boardpb.Event
 
+	loopCopies []*boardpb.Loop // from CloneLoop
+
 	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
 	oldFrom       replaced                   // up to where history was given up for room
 	cited         []string                   // refs that this Txn cites
@@ -100,6 +102,7 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 	x := &s.txn
 	x.s, x.b, x.cmd = s, s.boards[boardName], cmd
 	x.Discard()
+	s.leases.release()
 	return x
 }
 
@@ -112,7 +115,7 @@ func (x *Txn) Discard() {
 	x.served, x.trimmedOnly = nil, nil
 	x.modified, x.cited, x.oldFrom, x.paths = nil, nil, replaced{}, nil
 	clear(x.events)
-	x.events = x.events[:0]
+	x.events, x.loopCopies = x.events[:0], x.loopCopies[:0]
 	x.s.emitted.release()
 	x.s.answer.release()
 	x.head, x.newPairs, x.compactEvents, x.lostStates = x.b.head, 0, 0, nil
@@ -228,7 +231,7 @@ func (x *Txn) actingBy() string {
 }
 
 // Lease returns the lease record of a key, or nil. Callers must not change it: they put
-// a changed copy.
+// a changed copy. It is valid until the next Txn begins.
 func (x *Txn) Lease(key string) *boardpb.Lease {
 	if at := leaseTable.staged(x).lookup(key); at != nil {
 		return at.v

@@ -152,6 +152,7 @@ func (x *Txn) PutWait(w *boardpb.Wait) {
 
 // EndWait forgets a wait; what it came to is told to whoever holds its call.
 func (x *Txn) EndWait(w *boardpb.Wait, r *boardpb.Result) {
+	x.s.results.leave() // the answer outlives the command
 	waitTable.put(x, numberKey(w.Number), nil, true)
 	x.served = append(x.served, Served{x.b.name, waitID(w), r})
 }

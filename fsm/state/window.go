@@ -236,14 +236,14 @@ func (x *Txn) commitForgotten(at uint64, ch *answered) {
 
 // window is that of a loop, to be changed: what a View may hold is copied.
 func (b *board) window(at uint64, loop string) *window {
+	r := windowTable.on(b).record(loop)
+	if r != nil && r.head.Load().at == at {
+		return r.newest()
+	}
 	next := &window{}
-	if r := windowTable.on(b).record(loop); r != nil {
-		newest := r.head.Load()
-		if newest.at == at {
-			return newest.value
-		}
-		next.text = newest.value.text
-		next.answers = append(make([]answer, 0, len(newest.value.answers)+4), newest.value.answers...)
+	if r != nil {
+		was := r.newest()
+		next.text, next.answers = was.text, append(make([]answer, 0, len(was.answers)*3/2+2), was.answers...)
 	}
 	windowTable.on(b).put(at, loop, next, Sum{})
 	return next

@@ -6,14 +6,17 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -158,14 +161,18 @@ func (c *session) flush(ctx context.Context) error {
 	c.settle(ctx)
 	c.readGets(ctx)
 	for ready := c.ready; len(ready) > 0; {
-		n := 1
+		most := 1
 		if c.packs {
-			n = pack(ready)
+			most = min(len(ready), limits.MaxPacked)
+		}
+		message, n, err := pack(ready[:most])
+		if err != nil {
+			return status.Errorf(codes.Internal, "an answer cannot be encoded: %v", err)
 		}
 		for range n {
 			planted.Point("answer-send")
 		}
-		if err := c.stream.Send(ready[0]); err != nil {
+		if err := c.stream.SendMsg(message); err != nil {
 			return err
 		}
 		ready = ready[n:]
@@ -175,26 +182,42 @@ func (c *session) flush(ctx context.Context) error {
 	return nil
 }
 
-// pack puts answers that follow the first into its message and answers how many it then holds.
-// Who answered, and who leads, is said once.
-func pack(ready []*wirepb.SessionResponse) (n int) {
-	if len(ready) == 1 {
-		return 1
-	}
+// moreField is the number of SessionResponse.more.
+const moreField = 20
+
+// pack encodes the first answer with those that fit into its message, and tells how many it took.
+// Who answered, and who leads, is said once. Each answer is sized once, which costs as much as encoding it.
+func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
 	size := proto.Size(ready[0])
 	leader, by := saidBy(ready[0])
-	for n = 1; n < len(ready) && n < limits.MaxPacked; n++ {
-		if size += proto.Size(ready[n]) + limits.PackedExtra; size > limits.MaxPackedBytes {
-			break
-		}
-		if l, id := saidBy(ready[n]); id != nil && by != nil && *l == *leader {
+	var sizes [limits.MaxPacked]int
+	for n = 1; n < len(ready); n++ {
+		l, id := saidBy(ready[n])
+		repeats := id != nil && by != nil && *l == *leader
+		if repeats {
 			*l, *id = nil, ""
 		} else if id != nil {
 			leader, by = l, id
 		}
+		if sizes[n] = proto.Size(ready[n]); size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
+			if repeats { // it begins the next message
+				*l, *id = *leader, *by
+			}
+			break
+		}
+		size += sizes[n] + limits.PackedExtra
 	}
-	ready[0].More = slices.Clone(ready[1:n])
-	return n
+	pool, sized := mem.DefaultBufferPool(), proto.MarshalOptions{UseCachedSize: true}
+	if mem.IsBelowBufferPoolingThreshold(size) {
+		pool = mem.NopBufferPool{}
+	}
+	b := pool.Get(size)
+	*b, err = sized.MarshalAppend((*b)[:0], ready[0])
+	for i := 1; i < n && err == nil; i++ {
+		*b = protowire.AppendVarint(protowire.AppendTag(*b, moreField, protowire.BytesType), uint64(sizes[i]))
+		*b, err = sized.MarshalAppend(*b, ready[i])
+	}
+	return mem.NewBuffer(b, pool), n, err
 }
 
 // saidBy is where an answer says who leads and who answered; nil and nil if it does not.

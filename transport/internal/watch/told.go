@@ -41,6 +41,9 @@ func (c ReadyCodec) Marshal(v any) (mem.BufferSlice, error) {
 	if m, ok := v.(*Sending); ok && m.bytes != nil {
 		return m.bytes, nil
 	}
+	if b, ok := v.(mem.Buffer); ok {
+		return mem.BufferSlice{b}, nil
+	}
 	return c.CodecV2.Marshal(v)
 }
 
