@@ -123,11 +123,8 @@ func (b *board) followCurrent(at uint64, key string, old, k *Key) {
 				return // older versions were given up
 			}
 		} else if added := k.behind(old.newest().Version); !slices.ContainsFunc(added, (*packed).isDeleted) {
-			for _, e := range currentOf(space, old) {
-				if e.Version >= k.versions[0].Version {
-					break
-				}
-				b.forgetCurrent(at, e)
+			for _, e := range old.droppedIn(k) {
+				b.forgetCurrent(at, e) // which ignores one that was not current
 			}
 			for _, e := range added {
 				b.addCurrent(space, key, e)
@@ -145,6 +142,9 @@ func (b *board) followCurrent(at uint64, key string, old, k *Key) {
 
 // behind are the retained versions above one.
 func (k *Key) behind(version uint64) []*packed {
+	if n := len(k.versions); n > 1 && k.versions[n-2].Version == version {
+		return k.versions[n-1:] // after an append
+	}
 	return k.versions[FindVersion(k.versions, version+1):]
 }
 
