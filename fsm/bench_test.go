@@ -206,7 +206,7 @@ func BenchmarkReading(b *testing.B) {
 func BenchmarkSnapshot(b *testing.B) {
 	const keys = 100_000
 	before := heap()
-	r := newRig(b)
+	r := withEveryPackedKind(b, MaxLevel)
 	r.fill(keys, "results/w1/k%d", `"`+strings.Repeat("x", 254)+`"`)
 	held := float64(heap()-before) / keys
 	var data bytes.Buffer

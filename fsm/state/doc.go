@@ -14,6 +14,7 @@
 // The files:
 //
 //	record.go, txn.go, commit.go, clone.go          versioned records, staging, applying
+//	packed.go, reader.go, entries.go, page.go       hot records as bytes, in memory and in snapshots
 //	tables.go, table.go                             the one list of tables, and what describes a table
 //	state.go, board.go, schema.go, limits.go        the whole, one board, its namespaces, its bounds
 //	window.go, body.go                              what loops were answered, and how a repeat is known
