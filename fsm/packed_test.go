@@ -175,3 +175,26 @@ func TestSmallRecordsDoNotKeepATrimmedLargeOneAlive(t *testing.T) {
 	}
 	runtime.KeepAlive(r)
 }
+
+// The snapshot has more pages than the loader has buffers, so a record that pointed into one would change.
+func TestLargeRecordsSurviveASnapshotAndShareTheirLists(t *testing.T) {
+	r := withEveryPackedKind(t, 2)
+	loop := r.open("w1", "large")
+	for i := range 300 {
+		key, text := fmt.Sprintf("claims/k%d", i), strings.Repeat(fmt.Sprintf("%04d", i), 120)
+		r.do(on("w1", "", 0, setOf(key, `"`+strings.Repeat(text, 1+i%10)+`"`, 0)))
+		for generation := range uint64(3) {
+			r.do(on("w1", loop, 0, claimOf(key, 60_000)))
+			r.do(on("w1", loop, 0, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: key, Generation: generation + 1, Reason: text}}}))
+		}
+	}
+	for _, f := range []*FSM{r.fsm, r.restored()} {
+		if why := addsUp(f.View().Board("default")); why != "" {
+			t.Error(why)
+		}
+	}
+	b := r.fsm.View().Board("default")
+	if now, before := b.Lease("claims/k299"), b.At(b.Rev()-2).Lease("claims/k299"); now.Previous[1] != before.Previous[0] {
+		t.Error("two states of a lease each hold a copy of an earlier attempt")
+	}
+}

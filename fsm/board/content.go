@@ -137,8 +137,9 @@ func (c *Content) find(b *state.Board, ref state.Ref, sparse bool) *boardpb.Resu
 	}
 	c.items = b.Key(ref.Key).Items(space)
 	c.Count = c.items.Len()
+	var scratch boardpb.Entry
 	for i := range c.Count {
-		if !sparse || i == c.Count-1 || b.Invalidations() > 0 && b.Mark(c.items.At(i)) != nil {
+		if !sparse || i == c.Count-1 || b.Invalidations() > 0 && b.Mark(c.read(i, &scratch)) != nil {
 			c.Entries = append(c.Entries, c.items.At(i))
 		}
 	}

@@ -215,7 +215,7 @@ func LoopByID(b *state.Board, id string, limit uint32, after string) (
 	}
 	page := newPage(limit, state.MaxLeases, state.MaxLeases)
 	last, scanned := "", 0
-	b.LeasesAndLocks(from, func(key string, l *boardpb.Lease) bool {
+	b.PeekLeasesAndLocks(from, func(key string, l *boardpb.Lease) bool {
 		match := l.State == held && l.Loop == id
 		if scanned++; scanned > scanMost || match && !page.fits(proto.Size(l)) {
 			next = last
@@ -223,7 +223,7 @@ func LoopByID(b *state.Board, id string, limit uint32, after string) (
 		}
 		last = key
 		if match {
-			leases = append(leases, shown(b, l))
+			leases = append(leases, shown(b, state.CloneLease(l)))
 		}
 		return from != "" || len(leases) < int(loop.Holds)
 	})

@@ -52,6 +52,15 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	return to
 }
 
+func copyEntry(to, e *boardpb.Entry) *boardpb.Entry {
+	*to = boardpb.Entry{
+		Key: e.Key, Version: e.Version, Value: e.Value, Deleted: e.Deleted, Author: e.Author, ActingFor: e.ActingFor, Loop: e.Loop,
+		TMs: e.TMs, WallMs: e.WallMs, Rev: e.Rev, Source: e.Source, Generation: e.Generation, Late: e.Late, ForClaim: e.ForClaim,
+		Cites: e.Cites, Summary: e.Summary, First: e.First, Execution: e.Execution, Appended: e.Appended, Keep: e.Keep,
+	}
+	return to
+}
+
 // cloneCluster copies the cluster record; its lists are shared.
 func cloneCluster(c *boardpb.ClusterRecord) *boardpb.ClusterRecord {
 	return &boardpb.ClusterRecord{

@@ -98,6 +98,11 @@ func (e *encoder) sum() Sum {
 }
 
 func (e *encoder) entry(board string, v *boardpb.Entry) Sum {
+	e.writeEntry(board, v)
+	return e.sum()
+}
+
+func (e *encoder) writeEntry(board string, v *boardpb.Entry) {
 	e.start('E', board)
 	e.str(v.Key)
 	e.u64(v.Version)
@@ -123,10 +128,14 @@ func (e *encoder) entry(board string, v *boardpb.Entry) Sum {
 	if v.Keep {
 		e.added(20, 1)
 	}
-	return e.sum()
 }
 
 func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
+	e.writeLease(board, v)
+	return e.sum()
+}
+
+func (e *encoder) writeLease(board string, v *boardpb.Lease) {
 	e.start('L', board)
 	e.str(v.Key)
 	e.u64(uint64(v.State))
@@ -184,7 +193,6 @@ func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
 			e.u64(uint64(p.PartialOmitted))
 		}
 	}
-	return e.sum()
 }
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {

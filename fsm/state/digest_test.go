@@ -489,6 +489,8 @@ func TestWhatIsKeptAsTextIsReadAsItWasWritten(t *testing.T) {
 		return readEvent(e.written())
 	})
 	entry, lease := &boardpb.Entry{}, &boardpb.Lease{}
-	reads("entry", entry, func() proto.Message { return e.packEntry("default", entry).entry() })
-	reads("lease", lease, func() proto.Message { return e.packLease("default", lease).lease() })
+	reads("entry", entry, func() proto.Message {
+		return copyEntry(new(boardpb.Entry), e.pack(packed{sum: e.entry("default", entry)}).entry())
+	})
+	reads("lease", lease, func() proto.Message { return e.pack(packed{sum: e.lease("default", lease)}).lease() })
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"unsafe"
 
 	boardpb "raftboard/fsm/pb"
@@ -10,12 +11,12 @@ import (
 // the bytes that its digest covers and that a snapshot copies. It holds no pointer, so the garbage
 // collector never reads it, and it is freed on its own, so it pins no other record. It never changes.
 //
-// This file has all the unsafe code of the state machine. Only pack may create a packed.
+// This file has all the unsafe code of the state machine. Only its functions may create a packed.
 type packed struct {
 	sum     Sum
 	Rev     uint64
 	Version uint64 // of an entry; a lease has its status here
-	size    uint32
+	size    uint32 // of the bytes; 0: this is the header of a large
 
 	Deleted, Appended, First, cites bool
 }
@@ -45,11 +46,41 @@ func sharedString(b []byte) string {
 	return unsafe.String(&b[0], len(b))
 }
 
-// sharedUpTo is the size up to which a record lends its bytes to the strings of a message. Whoever keeps
-// such a string keeps the whole record, so a larger one hands out copies.
-const sharedUpTo = 1024
+// large is an entry or a lease that stays a message. The states of a lease then share their long lists,
+// a fork shares its source's large values, and a name that somebody keeps does not pin a large record.
+type large struct {
+	packed
+	entry *boardpb.Entry
+	lease *boardpb.Lease
+}
 
-func (p *packed) reader() reader { return reader{b: p.text(), share: p.size <= sharedUpTo} }
+// A record is large above so many bytes. No result or digest depends on these numbers.
+const (
+	largeEntryBytes = 2048
+	largeLeaseBytes = 512
+)
+
+func (p *packed) large() *large {
+	if p.size > 0 {
+		return nil
+	}
+	return (*large)(unsafe.Pointer(p))
+}
+
+// textOf is text for a record of any size. It holds until the encoder writes again.
+func (e *encoder) textOf(p *packed) []byte {
+	switch l := p.large(); {
+	case l == nil:
+		return p.text()
+	case l.entry != nil:
+		e.writeEntry("", l.entry)
+	default:
+		e.writeLease("", l.lease)
+	}
+	return e.written()
+}
+
+func (p *packed) reader() reader { return reader{b: p.text(), share: true} }
 
 func (p *packed) digest() Sum        { return p.sum }
 func (p *packed) GetRev() uint64     { return p.Rev }
@@ -58,13 +89,22 @@ func (p *packed) isDeleted() bool    { return p.Deleted }
 
 func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Version) }
 
+// packEntry and packLease keep the strings, lists and value of a large record, and nothing of another.
 func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
-	return e.pack(packed{sum: e.entry(board, v), Rev: v.Rev, Version: v.Version,
-		Deleted: v.Deleted, Appended: v.Appended, First: v.First, cites: len(v.Cites) > 0})
+	header := packed{sum: e.entry(board, v), Rev: v.Rev, Version: v.Version,
+		Deleted: v.Deleted, Appended: v.Appended, First: v.First, cites: len(v.Cites) > 0}
+	if len(e.written()) > largeEntryBytes {
+		return &(&large{packed: header, entry: copyEntry(new(boardpb.Entry), v)}).packed
+	}
+	return e.pack(header)
 }
 
 func (e *encoder) packLease(board string, v *boardpb.Lease) *packed {
-	return e.pack(packed{sum: e.lease(board, v), Rev: v.Rev, Version: uint64(v.Status()), First: v.First})
+	header := packed{sum: e.lease(board, v), Rev: v.Rev, Version: uint64(v.Status()), First: v.First}
+	if len(e.written()) > largeLeaseBytes {
+		return &(&large{packed: header, lease: CloneLease(v)}).packed
+	}
+	return e.pack(header)
 }
 
 func (e *encoder) packKept(board string, v *boardpb.Kept) *packed {
@@ -73,19 +113,28 @@ func (e *encoder) packKept(board string, v *boardpb.Kept) *packed {
 
 // key is the first field of each kind of record. The caller must copy it in order to keep it.
 func (p *packed) key() string {
-	r := reader{b: p.text(), share: true}
+	if l := p.large(); l != nil {
+		return cmp.Or(l.entry.GetKey(), l.lease.GetKey())
+	}
+	r := p.reader()
 	return r.str()
 }
 
 // author is that of an entry. The caller must copy it in order to keep it.
 func (p *packed) author() string {
-	r := reader{b: p.text(), share: true}
+	if l := p.large(); l != nil {
+		return l.entry.Author
+	}
+	r := p.reader()
 	_, _, _, _ = r.bytes(), r.u64(), r.bytes(), r.flag()
 	return r.str()
 }
 
 func (p *packed) leaseState() boardpb.LeaseState {
-	r := reader{b: p.text()}
+	if l := p.large(); l != nil {
+		return l.lease.State
+	}
+	r := p.reader()
 	r.bytes()
 	return boardpb.LeaseState(r.u64())
 }
@@ -93,8 +142,7 @@ func (p *packed) leaseState() boardpb.LeaseState {
 // entryBytes is EntryBytes.
 func (p *packed) entryBytes() uint64 {
 	var e boardpb.Entry
-	r := reader{b: p.text(), share: true}
-	r.entry(&e)
+	p.readEntry(&e)
 	return EntryBytes(&e)
 }
 
@@ -126,6 +174,22 @@ func (p *packed) kept() *boardpb.Kept {
 	return k
 }
 
-func (p *packed) readEntry(e *boardpb.Entry) { r := p.reader(); r.entry(e) }
-func (p *packed) readLease(l *boardpb.Lease) { r := p.reader(); r.lease(l) }
-func (p *packed) readKept(k *boardpb.Kept)   { r := p.reader(); r.kept(k) }
+func (p *packed) readEntry(e *boardpb.Entry) {
+	if p.large() != nil {
+		copyEntry(e, p.large().entry)
+		return
+	}
+	r := p.reader()
+	r.entry(e)
+}
+
+func (p *packed) readLease(l *boardpb.Lease) {
+	if p.large() != nil {
+		copyLease(l, p.large().lease)
+		return
+	}
+	r := p.reader()
+	r.lease(l)
+}
+
+func (p *packed) readKept(k *boardpb.Kept) { r := p.reader(); r.kept(k) }

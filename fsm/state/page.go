@@ -35,6 +35,7 @@ type exporter struct {
 	each  func(*boardpb.SnapshotRecord) error
 	pages func([]byte) error // nil: stored records become messages too
 	page  []byte
+	enc   encoder
 	err   error
 }
 
@@ -47,7 +48,7 @@ func (x *exporter) put(r *boardpb.SnapshotRecord) bool {
 
 func (x *exporter) putText(kind recordKind, text []byte) bool {
 	if x.pages == nil {
-		r := reader{b: text, share: len(text) <= sharedUpTo}
+		r := reader{b: text, share: true}
 		return x.put(r.record(kind))
 	}
 	if len(x.page) > 0 && (x.page[1] != byte(kind) || len(x.page)+len(text) > pageBytes) {
@@ -61,12 +62,17 @@ func (x *exporter) putText(kind recordKind, text []byte) bool {
 }
 
 func (x *exporter) putPacked(kind recordKind, all ...*packed) bool {
-	for _, p := range all {
-		if !x.putText(kind, p.text()) {
-			return false
+	for i := 0; i < len(all) && x.err == nil; i++ {
+		switch p := all[i]; {
+		case x.pages != nil || p.large() == nil:
+			x.putText(kind, x.enc.textOf(p))
+		case kind == kindEntry:
+			x.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Entry{Entry: p.entry()}})
+		default:
+			x.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Lease{Lease: p.lease()}})
 		}
 	}
-	return true
+	return x.err == nil
 }
 
 func (x *exporter) flush() bool {
@@ -169,6 +175,14 @@ func (p *Page) Decode(frame []byte) error {
 		}
 		if err := r.end(); err != nil {
 			return err
+		}
+		if big := p.packed[len(p.packed)-1].large(); big != nil { // it still points into the frame
+			if r = (reader{b: text}); p.kind == kindEntry {
+				r.entry(big.entry)
+				big.entry.Value = bytes.Clone(big.entry.Value)
+			} else {
+				r.lease(big.lease)
+			}
 		}
 	}
 	return nil

@@ -53,7 +53,7 @@ func (x *statusIndex) publish() (out publishedStatuses) {
 
 // ItemsWithStatus is PeekLeases for one status. For held, parked and delayed items it looks at no others.
 func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key string, l *boardpb.Lease) bool) {
-	peek := peeking(each)
+	peek := peeking(each, false)
 	if i, indexed := statusSlot(s); !indexed || b.past != nil || b.execution != "" {
 		b.packedLeases(from, func(key string, l *packed) bool { return l.status() != s || peek(key, l) })
 	} else if b.statuses[i] != nil {

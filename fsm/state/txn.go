@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -200,7 +201,11 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	e.First = k == nil
 	wasLive := k.Live()
 	next := newKey(k)
-	next.add(x.s.enc.packEntry(x.b.name, e))
+	stored := x.s.enc.packEntry(x.b.name, e)
+	if l := stored.large(); l != nil {
+		l.entry.Value = bytes.Clone(e.Value) // it is a part of the log entry
+	}
+	next.add(stored)
 	x.head.liveBytes += EntryBytes(e)
 	for !keepAll && !next.HasAppended() && len(next.versions) > x.b.maxHistory() {
 		x.dropOldest(next)

@@ -244,13 +244,18 @@ func (b *Board) LeasesAndLocks(from string, each func(key string, l *boardpb.Lea
 // PeekLeases is Leases for a walk that keeps few of them. It uses one message for all, so each must
 // copy what it keeps, with CloneLease.
 func (b *Board) PeekLeases(from string, each func(key string, l *boardpb.Lease) bool) {
-	b.packedLeases(from, peeking(each))
+	b.packedLeases(from, peeking(each, false))
 }
 
-func peeking(each func(key string, l *boardpb.Lease) bool) func(string, *packed) bool {
+// PeekLeasesAndLocks walks the locks of phases too.
+func (b *Board) PeekLeasesAndLocks(from string, each func(key string, l *boardpb.Lease) bool) {
+	b.packedLeases(from, peeking(each, true))
+}
+
+func peeking(each func(key string, l *boardpb.Lease) bool, locks bool) func(string, *packed) bool {
 	l := new(boardpb.Lease)
 	return func(key string, p *packed) bool {
-		if _, lock := PhaseOf(key); lock {
+		if _, lock := PhaseOf(key); lock && !locks {
 			return true
 		}
 		p.readLease(l)
