@@ -40,13 +40,14 @@ func TestTranscripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
 			env.Setenv(runsVariable, os.Getenv(runsVariable))
+			env.Values[lastServer{}] = new(child)
 			env.Setenv("TMPDIR", env.WorkDir)
 			repo, err := filepath.Abs("../..")
 			env.Setenv("REPO", repo)
 			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "stop": cmdStop,
+			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "shutdown": cmdShutdown,
 			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape,
 			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript,
 		},
@@ -72,6 +73,7 @@ func start(ts *testscript.TestScript, args ...string) *child {
 	ts.Check(err)
 	ts.Check(cmd.Start())
 	c := &child{cmd: cmd, lines: make(chan string, 1000), ended: make(chan error, 1)}
+	*ts.Value(lastServer{}).(*child) = *c
 	go func() { // ends with the process
 		for s := bufio.NewScanner(stderr); s.Scan(); {
 			c.lines <- s.Text()
@@ -123,23 +125,28 @@ func cmdServe(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Setenv("DEV_PID", strconv.Itoa(c.cmd.Process.Pid))
 }
 
-// cmdStop ends the server started last with SIGTERM and waits for its port to be free: stop ADDR.
-func cmdStop(ts *testscript.TestScript, _ bool, args []string) {
-	pid, err := strconv.Atoi(ts.Getenv("DEV_PID"))
+// cmdShutdown ends the server started last with SIGTERM, and waits until it has let go of its ports and its data.
+func cmdShutdown(ts *testscript.TestScript, _ bool, _ []string) {
+	c := ts.Value(lastServer{}).(*child)
+	ts.Check(c.cmd.Process.Signal(syscall.SIGTERM))
+	defer time.AfterFunc(30*time.Second, func() { _ = c.cmd.Process.Kill() }).Stop()
+	for range c.lines {
+	}
+	err := <-c.ended
+	c.ended <- err // for the end of the script
 	ts.Check(err)
-	ts.Check(syscall.Kill(pid, syscall.SIGTERM))
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); {
-		c, err := net.DialTimeout("tcp", args[0], time.Second)
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			return
-		}
-		if err == nil {
-			c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
-			c.Read(make([]byte, 1))
-			c.Close()
+}
+
+type lastServer struct{}
+
+// testscript's own stop ends a script as passed, and takes precedence over a command of that name.
+func TestNoScriptStopsEarly(t *testing.T) {
+	scripts, _ := filepath.Glob("testdata/script/*.txtar")
+	for _, name := range scripts {
+		if text, err := os.ReadFile(name); err != nil || strings.Contains(string(text), "\nstop") {
+			t.Errorf("%s skips what follows its stop: end a server with shutdown (%v)", name, err)
 		}
 	}
-	ts.Fatalf("the server did not stop")
 }
 
 // cmdExits runs a command and checks its status: exits N raftboard ARGS….
