@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/gateway/problem"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -168,6 +169,8 @@ func completeClaim(q *request, in *struct {
 		return nil, err
 	case len(done.Grants) > 0:
 		o.Add("claim", grantJSON(done.Grants[0]))
+	case done.Claim.GetCode() != boardpb.Code_CODE_UNSPECIFIED:
+		o.Add("claim", problem.Part(done.Claim))
 	case done.Claim != nil:
 		o.Add("claim", jsonform.Result(done.Claim))
 	}

@@ -30,6 +30,7 @@ func TestACompletionClaimsTheNextItem(t *testing.T) {
 		c.call(200, last.completeNextRoute(), claimNext).want(`{"outcome":"ok","claim":{"outcome":"timeout"}}`)
 		d := c.call(200, "POST /claims", `{"key":"claims/d"}`)
 		c.call(200, d.leaseRoute("complete"), `{"next":"facts/*"}`).want(`{"outcome":"ok","claim":{"code":"wrong_mode"}}`)
+		c.call(200, c.call(200, "POST /claims", `{"key":"claims/z"}`).leaseRoute("complete"), `{"next":"claims/*","ttl_ms":0}`).want(`{"claim":{"field":"ttl_ms"}}`)
 	})
 }
 

@@ -46,11 +46,18 @@ func Object(status int, r *boardpb.Result) jsonform.Object {
 	return titled(status, members(nextstep.Call{}, r))
 }
 
+// Part describes a refusal that is one part of an accepted request.
+func Part(r *boardpb.Result) jsonform.Object {
+	r, _ = reworded(nextstep.Call{}, r)
+	return jsonform.Result(r)
+}
+
 func titled(status int, members jsonform.Object) jsonform.Object {
 	return append(jsonform.Obj("title", http.StatusText(status), "status", status), members...)
 }
 
-func members(call nextstep.Call, r *boardpb.Result) (o jsonform.Object) {
+// reworded is a refusal in the words of HTTP, and the name of its next step.
+func reworded(call nextstep.Call, r *boardpb.Result) (*boardpb.Result, string) {
 	r = proto.CloneOf(r)
 	step := nextstep.Of(call, r)
 	r.Hint = step.HTTP()
@@ -61,8 +68,13 @@ func members(call nextstep.Call, r *boardpb.Result) (o jsonform.Object) {
 		r.Field, r.Message = "ttl_ms", strings.Replace(r.Message, r.Field, "ttl_ms", 1)
 		r.Hint = cmp.Or(r.Hint, "leave it out for the default")
 	}
+	return r, step.Name
+}
+
+func members(call nextstep.Call, r *boardpb.Result) (o jsonform.Object) {
+	r, step := reworded(call, r)
 	o.AddSet("detail", r.GetMessage())
-	o.Add("next_step", step.Name)
+	o.Add("next_step", step)
 	return append(o, jsonform.Result(r)...)
 }
 
