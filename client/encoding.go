@@ -21,28 +21,22 @@ func (c *Client) checkEncoding(request proto.Message) error {
 	return encodingError(request, err)
 }
 
-// The numbers of the calls in a SessionRequest, and of the command in an ApplyRequest.
+// The numbers of the calls in a SessionRequest.
 const (
-	commandField = 1
-	applyField   = 10
-	readField    = 11
+	applyField = 10
+	readField  = 11
 )
 
 // encode checks a call as checkEncoding does, and keeps its bytes for every try.
 func (r *request) encode() (err error) {
+	field, call := protowire.Number(applyField), proto.Message(r.apply)
 	if r.read != nil {
-		size := proto.Size(r.read)
-		r.encoded, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(fieldHead(make([]byte, 0, size+packedExtra), readField, size), r.read)
-		return encodingError(r.read, err)
+		field, call = readField, r.read
 	}
-	size := r.apply.Command.EncodedSize()
-	head := fieldHead(make([]byte, 0, size+packedExtra), applyField, 1+protowire.SizeBytes(size))
-	r.encoded, err = r.apply.Command.AppendEncoded(fieldHead(head, commandField, size))
-	return encodingError(r.apply, err)
-}
-
-func fieldHead(b []byte, field protowire.Number, size int) []byte {
-	return protowire.AppendVarint(protowire.AppendTag(b, field, protowire.BytesType), uint64(size))
+	size := proto.Size(call)
+	head := protowire.AppendVarint(protowire.AppendTag(make([]byte, 0, size+packedExtra), field, protowire.BytesType), uint64(size))
+	r.encoded, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(head, call)
+	return encodingError(call, err)
 }
 
 // encodingError names the field for which a request could not be encoded.

@@ -162,7 +162,8 @@ func (n *Node) submit(ctx context.Context, cmd *boardpb.Command, ahead bool) (*b
 // encodeCommand encodes a command with fresh random bits of this leader. The bits are written
 // behind the rest, where they overrule any the message carried.
 func encodeCommand(cmd *boardpb.Command) ([]byte, error) {
-	data, err := cmd.AppendEncoded(make([]byte, 0, cmd.EncodedSize()+16))
+	size := proto.Size(cmd)
+	data, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size+16), cmd)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func TestEveryHandoverWorksBesideADeadOrHungVoter(t *testing.T) {
 						case "step-down":
 							_, err = op.StepDown(ctx, &wirepb.StepDownRequest{})
 						case "stop":
-							err = c.Servers.Stop(old)
+							err = c.Stop(old)
 						case "remove":
 							_, err = op.Remove(ctx, &wirepb.RemoveRequest{Id: name})
 						case "demote":

@@ -61,7 +61,7 @@ func TestACleanStopLogsNoError(t *testing.T) {
 		c, news := loggedCluster(t, func(*transport.Config) {})
 		leader := c.Leader()
 		for i := range 3 {
-			if err := c.Servers.Stop((leader + i) % 3); err != nil {
+			if err := c.Stop((leader + i) % 3); err != nil {
 				t.Fatal(err)
 			}
 		}

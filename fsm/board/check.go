@@ -245,9 +245,6 @@ func clip(s string) string {
 // Unknown names the first field this binary does not know, at any depth, or "". A
 // command with one must not be proposed: an older node would apply it differently.
 func Unknown(c *boardpb.Command) string {
-	if c.IsPlain() {
-		return ""
-	}
 	if c.Op == nil && len(c.ProtoReflect().GetUnknown()) == 0 {
 		return "op"
 	}

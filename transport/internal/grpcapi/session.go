@@ -13,8 +13,11 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/planted"
@@ -177,6 +180,55 @@ func (c *session) flush(ctx context.Context) error {
 	clear(c.ready)
 	c.ready = c.ready[:0]
 	return nil
+}
+
+// moreField is the number of SessionResponse.more.
+const moreField = 20
+
+// pack encodes the first answer with those that fit into its message, and tells how many it took.
+// Who answered, and who leads, is said once. Each answer is sized once, which costs as much as encoding it.
+func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
+	size := proto.Size(ready[0])
+	leader, by := saidBy(ready[0])
+	var sizes [limits.MaxPacked]int
+	for n = 1; n < len(ready); n++ {
+		l, id := saidBy(ready[n])
+		repeats := id != nil && by != nil && *l == *leader
+		if repeats {
+			*l, *id = nil, ""
+		} else if id != nil {
+			leader, by = l, id
+		}
+		if sizes[n] = proto.Size(ready[n]); size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
+			if repeats { // it begins the next message
+				*l, *id = *leader, *by
+			}
+			break
+		}
+		size += sizes[n] + limits.PackedExtra
+	}
+	pool, sized := mem.DefaultBufferPool(), proto.MarshalOptions{UseCachedSize: true}
+	if mem.IsBelowBufferPoolingThreshold(size) {
+		pool = mem.NopBufferPool{}
+	}
+	b := pool.Get(size)
+	*b, err = sized.MarshalAppend((*b)[:0], ready[0])
+	for i := 1; i < n && err == nil; i++ {
+		*b = protowire.AppendVarint(protowire.AppendTag(*b, moreField, protowire.BytesType), uint64(sizes[i]))
+		*b, err = sized.MarshalAppend(*b, ready[i])
+	}
+	return mem.NewBuffer(b, pool), n, err
+}
+
+// saidBy is where an answer says who leads and who answered; nil and nil if it does not.
+func saidBy(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
+	switch a := answer.Answer.(type) {
+	case *wirepb.SessionResponse_Applied:
+		return &a.Applied.Leader, &a.Applied.NodeId
+	case *wirepb.SessionResponse_Read:
+		return &a.Read.Leader, &a.Read.NodeId
+	}
+	return nil, nil
 }
 
 // takeAll starts the calls of one message.

@@ -19,7 +19,7 @@ const MaxAnswerBytes = MaxMessageBytes - 64<<10
 // FitResult answers r, or what is said instead of a Result that is too large to send. What
 // a command did is not undone by that: the refusal keeps the outcome, the rev and the times.
 func FitResult(r *boardpb.Result) *boardpb.Result {
-	size := r.EncodedSize()
+	size := proto.Size(r)
 	if size <= MaxAnswerBytes {
 		return r
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm"
 	"raftboard/fsm/board"
@@ -170,7 +171,7 @@ func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop:
 		return ofTheNodes()
 	}
-	if size := c.EncodedSize(); size > most {
+	if size := proto.Size(c); size > most {
 		r := refusal.New(boardpb.Code_CODE_TOO_LARGE,
 			fmt.Sprintf("the command has %d bytes; at most %d are taken", size, most), "send less in one command")
 		r.Got, r.Limit, r.Field = uint64(size), uint64(most), "command"

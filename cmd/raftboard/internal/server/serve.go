@@ -260,7 +260,6 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	usual, started := collectRarely(), sd.ExtendStart()
 	s, err := transport.Start(ctx, cfg)
 	usual()
-	defer keepHeapRoom()()
 	started()
 	if err != nil {
 		return startError(err)
