@@ -25,6 +25,12 @@ func (c *Cluster) Leaks() []history.Note { return leaks(c.nodes) }
 func (c *Cluster) Connect(t *testing.T, node int) net.Conn {
 	t.Helper()
 	conn, err := c.hub.dial(t.Context(), eyeAddr, nodeAddr(node)+":"+grpcPort)
+	if err == nil { // the greeting of HTTP/2 and empty settings, because a node closes a silent connection
+		_, err = conn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
+	}
+	if err == nil { // its answer shows that the node has accepted the connection
+		_, err = conn.Read(make([]byte, 1))
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
