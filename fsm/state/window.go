@@ -31,12 +31,15 @@ type answer struct {
 
 func (w *window) textOf(a answer) []byte { return w.text[a.from:a.to] }
 
-// repack moves the answers that are left to a new text, with room for some times as much and for more bytes.
+// busyWindowBytes is the size that the text of a busy loop reaches, however few answers it keeps.
+const busyWindowBytes = 2048
+
+// repack moves the answers that are left to a new text, with room for at least so many more bytes.
 func (w *window) repack(more int) {
 	for _, a := range w.answers {
 		more += int(a.to - a.from)
 	}
-	text := make([]byte, 0, more+min(3*more, max(more/2, 16<<10)))
+	text := make([]byte, 0, max(2*more, min(2*cap(w.text), busyWindowBytes)))
 	for i, a := range w.answers {
 		w.answers[i].from = uint32(len(text))
 		text = append(text, w.textOf(a)...)
