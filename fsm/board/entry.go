@@ -105,7 +105,7 @@ func put(x *state.Txn, w write) *boardpb.Result {
 	return store(x, space, w, lease, posts)
 }
 
-// modeAllows is the table of SPEC *boardpb.2.2.
+// modeAllows refuses a write that the mode of its namespace does not take.
 func modeAllows(space *state.Space, w write) *boardpb.Result {
 	switch space.Mode {
 	case boardpb.Mode_MODE_APPEND:
