@@ -92,7 +92,12 @@ func TestARecoveredClusterStopsTheOldNodesAndGrowsAgain(t *testing.T) {
 			}
 			c.Restart(1)
 			c.Restart(2)
-			c.Eventually("three nodes vote", func() bool { return len(c.Running(0).Node().Status().Voters) == 3 })
+			for i := range 3 { // the leader counts a voter before that voter has the entry which promotes it
+				c.Eventually("the node knows three voters", func() bool {
+					n := c.Running(i).Node()
+					return n != nil && len(n.Status().Voters) == 3
+				})
+			}
 			c.Kill(0)
 			c.Leader()
 			c.Restart(0)
