@@ -65,6 +65,10 @@ type endpoint struct {
 	together *watches // where the next watch goes on; of who has that turn
 }
 
+// receiveWindow is how many unread bytes the client takes on a stream or connection. It is fixed, because gRPC
+// otherwise measures the link with a ping after almost every message, which doubles the packets of a call.
+const receiveWindow = 1 << 20
+
 func newEndpoint(c *Client, addr string) (*endpoint, error) {
 	e := &endpoint{c: c, addr: addr, joining: newTurn()}
 	failed := func(err error, barred bool) {
@@ -83,6 +87,7 @@ func newEndpoint(c *Client, addr string) (*endpoint, error) {
 		}),
 		c.tokens().option(),
 		grpc.WithUnaryInterceptor(c.checkUnary),
+		grpc.WithStaticStreamWindowSize(receiveWindow), grpc.WithStaticConnWindowSize(receiveWindow),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(), // retries live in do.go alone
 		grpc.WithConnectParams(grpc.ConnectParams{

@@ -46,6 +46,7 @@ func NewServer(w *wire.Wire, local *member.Local, auth callers, panics panicRepo
 	s := interceptors{local, panics}
 	return grpc.NewServer(
 		grpc.MaxRecvMsgSize(limits.MaxMessageBytes), grpc.MaxSendMsgSize(limits.MaxMessageBytes), grpc.MaxHeaderListSize(limits.MaxHeaderBytes),
+		grpc.StaticStreamWindowSize(limits.ReceiveWindow), grpc.StaticConnWindowSize(limits.ReceiveWindow),
 		grpc.InTapHandle(auth.AtTheDoor), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.Creds(w.GrpcPort()), grpc.ForceServerCodecV2(watch.ReadyCodec{CodecV2: encoding.GetCodecV2("proto")}),
 		grpc.ChainUnaryInterceptor(s.recoverUnary, w.AdmitUnary),

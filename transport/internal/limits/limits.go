@@ -33,6 +33,10 @@ const (
 	PackedExtra    = 8 // tag and length of one
 )
 
+// ReceiveWindow is how many unread bytes a node takes on a gRPC stream or connection. It is fixed, because gRPC
+// otherwise measures the link with a ping after almost every message, which doubles the packets of a call.
+const ReceiveWindow = 1 << 20
+
 // The time limits that several ports share.
 const (
 	HandshakeTimeout = 5 * time.Second

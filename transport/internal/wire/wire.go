@@ -135,6 +135,7 @@ func (w *Wire) Peer(addr string, more ...grpc.DialOption) (*grpc.ClientConn, err
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(more,
 		grpc.WithTransportCredentials(w.toPeer(addr)),
 		grpc.WithContextDialer(w.dial),
+		grpc.WithStaticStreamWindowSize(limits.ReceiveWindow), grpc.WithStaticConnWindowSize(limits.ReceiveWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(limits.MaxMessageBytes), grpc.MaxCallSendMsgSize(limits.MaxMessageBytes)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
 			Time: peerPing, Timeout: PeerPingWait, PermitWithoutStream: true,
