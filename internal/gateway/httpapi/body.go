@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"reflect"
 	"strconv"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // maxElements bounds an array or object that is decoded into Go values, which can be a hundred
@@ -110,7 +110,7 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 		})
 	case kind == reflect.String && raw[0] == '"':
 		var text string
-		if json.Unmarshal(raw, &text) != nil || hasLoneSurrogate(raw) {
+		if json.Unmarshal(raw, &text) != nil || jsonform.HasLoneSurrogate(raw) {
 			return badRequest(path, "send whole Unicode characters", "%s contains half of a surrogate pair", path)
 		}
 		return f.parse(path, text, v)
@@ -192,27 +192,4 @@ func eachElement(path string, raw []byte, visit func(path, name string, raw []by
 		}
 	}
 	return nil
-}
-
-// hasLoneSurrogate finds an escape in a valid JSON string that encoding/json would turn into U+FFFD.
-func hasLoneSurrogate(raw []byte) bool {
-	unitAt := func(i int) rune {
-		if !bytes.HasPrefix(raw[i:], []byte(`\u`)) {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(raw[i+2:i+6]), 16, 16) // the JSON is valid
-		return rune(n)
-	}
-	for i := 0; i < len(raw); i++ {
-		if raw[i] != '\\' {
-			continue
-		}
-		if first := unitAt(i); utf16.IsSurrogate(first) {
-			if i += 6; utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
-				return true
-			}
-		}
-		i++
-	}
-	return false
 }

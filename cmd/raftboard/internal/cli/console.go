@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -14,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 )
@@ -79,6 +81,13 @@ func (con *Console) Warn(format string, args ...any) {
 // warnEnded reports a lease of --loop that ended, whichever answer brought the news.
 func (con *Console) warnEnded(e client.Ended) {
 	con.Warn("warning: your lease of %s (generation %d) ended: %s", e.Key, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
+}
+
+// WarnUncounted reports the parts of a posted message that had no effect.
+func (con *Console) WarnUncounted(r *boardpb.Result) {
+	if strings.HasPrefix(r.GetField(), board.FieldUncounted) {
+		con.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())
+	}
 }
 
 // PrintResult writes the answer to a write that was accepted.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"os"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -58,6 +59,9 @@ func (v *ValueFlags) Load(args []string, read func(name string) ([]byte, error))
 		return nil, false, err
 	case source == "":
 		return []byte(args[0]), true, nil
+	}
+	if _, err := os.Stat(source); v.Text && len(args) > 0 && source != userfile.Standard && err != nil {
+		return nil, false, exitcode.Usagef("an argument that begins with @ names a file; to store such a text, give - and pipe it in", "%v", err)
 	}
 	raw, err = read(source)
 	return raw, false, err

@@ -40,7 +40,7 @@ func (a *app) txnCommand() *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := a.console.In.Text(args[0])
-			if err != nil {
+			if err = cmp.Or(err, userfile.CheckText(userfile.Label(args[0]), string(raw))); err != nil {
 				return err
 			}
 			txn, bad := jsonform.ParseTxn(raw)
@@ -96,6 +96,7 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	}
 	table := &render.Table{Columns: render.Cols("OP", "KEY", "VERSION", "GEN"), Title: fmt.Sprintf("rev %d", r.GetRev())}
 	for i, inner := range r.GetResults() {
+		a.console.WarnUncounted(inner)
 		table.Row(cli.Num(uint64(i)), inner.GetKey(), cli.Num(inner.GetVersion()), cli.Num(inner.GetGeneration()))
 	}
 	return a.console.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{cli.Num(r.GetRev())}, Table: table})

@@ -56,9 +56,7 @@ func (a *app) postMessageCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if r.GetMessage() != "" {
-				a.console.Warn("warning: %s; %s", r.GetMessage(), r.GetHint())
-			}
+			a.console.WarnUncounted(r)
 			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
 	c.Flags().Uint64Var(&to, "to", 0, "the number of the message that this one answers")

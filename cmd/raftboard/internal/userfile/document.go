@@ -15,6 +15,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // Explain returns a better refusal than a parser's for a JSON document that is empty or has a common
@@ -46,6 +47,9 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 		if err := Explain(name, data); err != nil {
 			return err
 		}
+	}
+	if json.Valid(data) && jsonform.HasLoneSurrogate(data) {
+		return refuse(boardpb.Code_CODE_BAD_REQUEST, "write whole Unicode characters", "%s contains half of a surrogate pair", Label(name))
 	}
 	text := AsYAML(data)
 	count, err := countDocuments(text)

@@ -15,7 +15,11 @@ import (
 func Mistake(text string, at int) (what, fix string, line int) {
 	before, rest := strings.TrimRight(text[:at], " \t\r\n"), text[at:]
 	starts := func(pattern string) bool { return regexp.MustCompile(`^(?:` + pattern + `)`).MatchString(rest) }
-	switch fence := strings.Index(text, "\n```json"); {
+	fence := -1
+	if found := regexp.MustCompile("\n```(?:json|\\s*[{[])").FindStringIndex(text); found != nil {
+		fence = found[0]
+	}
+	switch {
 	case MarkedEncoding(text) != nil:
 		what, fix = "a byte order mark", "a value is stored byte for byte, so save it as UTF-8 without a byte order mark (BOM)"
 	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON

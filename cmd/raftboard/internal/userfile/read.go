@@ -51,6 +51,9 @@ func (r *Reader) Open(name string) (io.ReadCloser, error) {
 	if name == Standard {
 		return r.openStdin()
 	}
+	if name == "" {
+		return nil, exitcode.Usagef(readHint, "the file name is empty")
+	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return nil, exitcode.Usagef(readHint, "%s is a directory", name)
 	}

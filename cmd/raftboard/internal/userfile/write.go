@@ -72,12 +72,19 @@ func Absent(path, ifTaken string) error {
 	switch _, err := os.Lstat(path); {
 	case path == "":
 		return exitcode.Usagef(nameHint, "the file name is empty")
+	case err == nil && !isRegular(path): // ifTaken speaks of what a file holds
+		return exitcode.Usagef("name a new file; to write to a pipe, give - and use standard output", "%s exists already, and is not a regular file", path)
 	case err == nil:
 		return exitcode.Usagef(nameHint+ifTaken, "%s exists already", path)
 	case !errors.Is(err, fs.ErrNotExist):
 		return cannotCreate(path, err)
 	}
 	return nil
+}
+
+func isRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }
 
 // cannotCreate names the user's file in place of the temporary one.
