@@ -41,6 +41,7 @@ func (a *app) viewCommand() *cobra.Command {
 			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 {
 				return exitcode.Usagef("raftboard view 'facts/*'", "a view needs a PATTERN: it is not everything")
 			}
+			q.Pinned = cli.AsPatterns(q.Pinned)
 			b, err := a.remote.Board(ctx)
 			if err != nil {
 				return err

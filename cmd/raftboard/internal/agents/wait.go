@@ -40,6 +40,11 @@ func (a *app) waitCommand() *cobra.Command {
 			l := b.AttachLoop(a.g.Loop)
 			key, release := a.remote.Conn.ReserveKey()
 			defer release()
+			for i, arg := range args {
+				if strings.HasPrefix(arg, "kv:") || strings.HasPrefix(arg, "lease:") {
+					args[i] = cli.AsPattern(arg)
+				}
+			}
 			op := &boardpb.FileWait{Watch: args, WaitMs: long.Milliseconds(), AfterRev: after, Stay: stay}
 			op.Resume = (after > 0 || !c.Flags().Changed("after")) && slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, ":") })
 			send := func() (*boardpb.Result, error) {

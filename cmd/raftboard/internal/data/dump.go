@@ -170,7 +170,11 @@ func (d *dumper) end() error {
 	if d.collects() {
 		return d.a.console.Out.Print(render.View{Object: render.From(jsonform.Dump(d.a.g.Board, d.rev, d.entries, d.leases))})
 	}
-	if d.count == 0 && !d.a.console.Out.Machine() {
+	switch {
+	case d.count > 0 || d.a.console.Out.Machine():
+	case d.f.namespace != "":
+		d.a.console.Warn("no key matches %s (rev %d)", d.f.namespace, d.rev)
+	default:
 		d.a.console.Warn("the board %s holds no entries (rev %d)", d.a.g.Board, d.rev)
 	}
 	return nil

@@ -190,6 +190,7 @@ func (a *app) whyCommand() *cobra.Command {
 				}
 				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.console.WithGlobalFlags(r.GetCommand()))
 			}
+			defer a.console.SayRev(read.Rev)
 			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.console.WithGlobalFlags), "rows")
 			return a.console.Out.Print(view)
 		})})

@@ -64,7 +64,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		if first == nil {
 			first = err
 		} else {
-			a.console.Warn("%v", err)
+			_, _ = fmt.Fprintln(a.console.SafeErr(), err) // an error, which --quiet does not silence
 		}
 	}
 	var matched []string
@@ -99,14 +99,12 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		if n := answer.GetCount(); n > 1 && !a.console.Out.Machine() {
 			a.console.Suggest("1 of %d items: raftboard history %s", n, e.GetKey())
 		}
+		a.mentionMark(e, jsonform.MarkWord(answer.GetMark()))
 		if f.raw {
 			if err := a.console.Raw(e.GetValue(), f.watch || hasPattern); err != nil {
 				return err
 			}
 			continue
-		}
-		if word := jsonform.MarkWord(answer.GetMark()); word != "" {
-			a.console.Suggest("%s@%d: %s; see raftboard trace %s@%d", e.GetKey(), e.GetVersion(), word, e.GetKey(), e.GetVersion())
 		}
 		view.Lines = append(view.Lines, render.From(jsonform.Get(answer, read.TMs, !f.meta)))
 		view.Names = append(view.Names, e.GetKey())
@@ -130,6 +128,13 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		return first
 	}
 	return a.follow(ctx, b, keys, shown+1, f.raw)
+}
+
+// mentionMark says what is wrong with a version, where the output has no place for it.
+func (a *app) mentionMark(e *boardpb.Entry, word string) {
+	if word != "" {
+		a.console.Suggest("%s@%d: %s; see raftboard trace %[1]s@%[2]d", e.GetKey(), e.GetVersion(), word)
+	}
 }
 
 func (a *app) historyCommand() *cobra.Command {
@@ -191,9 +196,13 @@ func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) erro
 		if e.GetDeleted() {
 			value = "(deleted)"
 		}
+		mark := jsonform.MarkWord(jsonform.MarkOf(marks, e))
+		if a.console.Out.Form == render.FormTable {
+			a.mentionMark(e, mark)
+		}
 		view.Names = append(view.Names, fmt.Sprintf("%s@%d", e.GetKey(), e.GetVersion()))
 		view.Table.Row(cli.Num(e.GetVersion()), cli.Num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
-			cli.Num(uint64(len(e.GetValue()))), e.GetLoop(), e.GetSource(), jsonform.MarkWord(jsonform.MarkOf(marks, e)), value)
+			cli.Num(uint64(len(e.GetValue()))), e.GetLoop(), e.GetSource(), mark, value)
 	}
 	view.SetList(jsonform.History(rev, answer, since), "versions")
 	if answer.GetHasMore() && len(view.Lines) == len(answer.GetEntries()) {

@@ -69,6 +69,7 @@ func (a *app) diff(ctx context.Context, q *wirepb.DiffQuery) error {
 	if q.After != "" {
 		a.console.Warn("more keys: --to-rev %d --after %s, or a larger --limit", q.ToRev, q.After)
 	}
+	defer a.console.SayRev(q.ToRev)
 	defer a.mentionLeftOut(ctx, b, q.Pattern)
 	return a.console.Out.Print(view)
 }

@@ -2,6 +2,7 @@ package data
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,8 +16,10 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/platform"
 )
@@ -92,6 +95,12 @@ func (a *app) watchCommand() *cobra.Command {
 // options turns the flags into those of the client.
 func (f *watchFlags) options(patterns []string) (client.WatchOptions, error) {
 	o := client.WatchOptions{Patterns: patterns, IncludeValues: f.values, NoFollow: f.noFollow, To: f.to}
+	if f.to != "" && !strings.HasPrefix(f.to, "role:") { // the node checks a role
+		if why := state.CheckName(f.to); why != "" {
+			return o, cmp.Or(userfile.CheckText("--to", f.to), cli.Refusal(boardpb.Code_CODE_BAD_REQUEST,
+				fmt.Sprintf("no event is addressed to %q: %s", f.to, why), "give --to a name such as ann, or orchestrator or supervisor"))
+		}
+	}
 	switch f.from {
 	case "now":
 	case "snapshot":

@@ -252,6 +252,9 @@ func (a *app) phaseReadCommand() *cobra.Command {
 			if got.GetNotReady() {
 				return cli.RefusedByNode(nextstep.HiddenPhase(got.GetPhase()))
 			}
+			if wait > 0 && atRev == 0 && got.GetPhase().GetStatus() != boardpb.PhaseStatus_PHASE_STATUS_COMPLETED {
+				a.console.Warn("warning: %s is not completed yet, so its data may still change", args[0])
+			}
 			defer a.console.SayRev(read.Rev)
 			if raw {
 				return a.console.Raw(got.GetData().GetData(), false)

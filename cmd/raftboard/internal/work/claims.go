@@ -113,7 +113,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		Columns: render.Cols("KEY", "HOLDER", "LOOP", "LEFT", "AGE", "GEN", "STATE", "NOTE")}}
 	var rows []*wirepb.LeaseRow
 	rev, more := uint64(0), false
-	counting, counts := f.all && !a.console.Out.Machine(), map[string]int{} // the counts go on past --limit
+	counting, counts := f.all && !a.console.Out.Machine() && !a.console.Out.NoHeaders, map[string]int{} // the counts go on past --limit
 	me := ""
 	if f.mine {
 		var err error

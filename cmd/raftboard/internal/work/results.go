@@ -28,7 +28,7 @@ func (a *app) results(ctx context.Context, b *client.Board, args []string) error
 	pattern := cli.AsPattern(args[0])
 	// The counts come first. Otherwise an item that is completed behind the page being read would
 	// be neither printed nor counted.
-	queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
+	queue, read, err := b.Queue(ctx, pattern, a.remote.Reading())
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -55,6 +55,7 @@ func (a *app) results(ctx context.Context, b *client.Board, args []string) error
 	if err := end(); err != nil {
 		return err
 	}
+	defer a.console.SayRev(read.Rev)
 	if incomplete > 0 {
 		a.console.Warn("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(incomplete, "item"))
 	}
