@@ -44,7 +44,7 @@ func pastedLines(t *testing.T, page string) (script string) {
 func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[string]string{
-		"README.md":               `claims/apple,apple,APPLE,.*claims/cherry,cherry,CHERRY,`,
+		"README.md":               `Everybody has every role.*claims/apple,apple,APPLE,.*claims/cherry,cherry,CHERRY,`,
 		"docs/getting-started.md": `claimed claims/intro.*\{"file":"usage.md"\}.* complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
 	} {
 		t.Run(page, func(t *testing.T) {

@@ -153,7 +153,7 @@ func explainShown(r *boardpb.Result) (message, hint string) {
 		if thread, is := state.MessageOf(r.Key); is {
 			what, flags = "what was said under "+r.Key, fmt.Sprintf("%s --thread %d", flags, thread)
 		}
-		return fmt.Sprintf("you were not yet shown %s", what), "project the conversation, and commit the token of that: raftboard transcript show --accept" + flags
+		return fmt.Sprintf("you were not yet shown %s", what), "read it and mark it as shown: raftboard transcript show --accept" + flags
 	case boardpb.Code_CODE_WATERMARK_REGRESSION:
 		return fmt.Sprintf("you were shown the conversation up to %s, and this ends at %s", state.MessageKey(r.Limit), state.MessageKey(r.Got)), "ask without before, or for a later message"
 	case boardpb.Code_CODE_DIGEST_EMPTY:

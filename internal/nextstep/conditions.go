@@ -1,6 +1,7 @@
 package nextstep
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,6 +35,13 @@ func ofFile(r refusal) bool {
 	return strings.HasPrefix(r.Key, "file:") || strings.HasPrefix(r.Key, "/shared_memory")
 }
 
+// conflictID is a constant: the id of a phase conflict.
+var conflictID = regexp.MustCompile(`^c-\d+$`)
+
+func ofConflict(r refusal) bool {
+	return r.Verb == "phase settle" && !ofPhase(r) || r.Verb == "" && conflictID.MatchString(r.Key)
+}
+
 func ofPlainKey(r refusal) bool {
 	return r.Key != "" && !strings.ContainsAny(r.Key, ":* ") && !ofFile(r)
 }
@@ -47,6 +55,16 @@ func ofBoard(r refusal) bool {
 func inTxn(r refusal) bool { return r.FailedGuard != nil || r.FailedOp != nil }
 
 func heldByCaller(r refusal) bool { return r.Caller != "" && r.Holder == r.Caller }
+
+func heldByAnother(r refusal) bool { return r.Caller != "" && r.Holder != "" && r.Holder != r.Caller }
+
+// namesPattern reads the message, because the refusal of a malformed key has no Key.
+func namesPattern(r refusal) bool { return strings.Contains(r.Message, "*") }
+
+// mayDeclare is false if the board is known to have no namespace that begins with prefix.
+func (c Call) mayDeclare(prefix string) bool {
+	return len(c.Namespaces) == 0 || slices.ContainsFunc(c.Namespaces, func(n *boardpb.Namespace) bool { return strings.HasPrefix(n.Pattern, prefix) })
+}
 
 func mayOverwrite(r refusal) bool {
 	return r.YourVersion == 0 && r.Author == r.Caller && (r.Mode == boardpb.Mode_MODE_OWNED || r.Mode == boardpb.Mode_MODE_SINGLE)

@@ -17,6 +17,8 @@ type Call struct {
 	Verb   string       // the command without "raftboard", or the tool
 	Caller string       // the principal
 	Mode   boardpb.Mode // of the key
+
+	Namespaces []*boardpb.Namespace // of the board
 }
 
 // Step is what to do next. The fields of the refusal are its arguments.

@@ -21,6 +21,8 @@ func TestARefusalNamesItsNextStepAndARoute(t *testing.T) {
 		c.call(200, "POST /claims", `{"key":"claims/a"}`)
 		c.call(409, "POST /claims", `{"key":"claims/a"}`).want(`{"next_step":"use_own_loop"}`)
 		ann.call(409, "POST /claims", `{"key":"claims/a"}`).want(`{"next_step":"other_work","hint":"~POST /claims"}`)
+		ann.call(409, "PUT /keys/claims/a", "1").want(`{"next_step":"other_work","hint":"~POST /claims"}`)
+		c.call(404, "POST /phase-conflicts/c-99/settle", `{"keep":true}`).want(`{"hint":"~GET /phase-conflicts"}`)
 		c.call(200, "POST /claims", `{"key":"claims/a","takeover":true}`)
 	})
 }

@@ -40,7 +40,7 @@ func useClientTool(ctx context.Context, a *Agent, name string, input []byte) (se
 	switch meant {
 	case "bb_list", "bb_read":
 		seen, err = a.board().UseTool(ctx, name, input)
-		return withAdvice(name, seen), err
+		return WithAdvice(name, seen), err
 	case "mem_wait":
 		input = capTimeout(input)
 	case "bb_write", "bb_append":
@@ -52,11 +52,11 @@ func useClientTool(ctx context.Context, a *Agent, name string, input []byte) (se
 		seen, err = w.UseTool(ctx, name, input)
 		return err
 	})
-	return withAdvice(name, seen), err
+	return WithAdvice(name, seen), err
 }
 
-// withAdvice names the next call where the client only says what is wrong with an input.
-func withAdvice(name string, seen *client.Observation) *client.Observation {
+// WithAdvice names the next call where the client only says what is wrong with an input.
+func WithAdvice(name string, seen *client.Observation) *client.Observation {
 	if seen != nil && seen.Outcome == "bad_request" && !strings.HasPrefix(seen.Text, seen.Outcome) {
 		return Explain(name, badInput("%s", seen.Text))
 	}

@@ -98,5 +98,5 @@ func checkPhaseWait(request *wirepb.ReadRequest) *boardpb.Result {
 	if !ok || q.Phase.GetWaitMs() >= 0 && q.Phase.GetWaitMs() <= maxPhaseWait.Milliseconds() {
 		return nil
 	}
-	return refusal.BadField("wait_ms", fmt.Sprintf("%d ms; 0 to %d", q.Phase.WaitMs, maxPhaseWait.Milliseconds()), "wait again when the time is up")
+	return refusal.BadField("wait_ms", fmt.Sprintf("a read of a phase waits from 0 to %d ms", maxPhaseWait.Milliseconds()), "wait for less, and repeat the read")
 }

@@ -26,5 +26,5 @@ func (a *app) useTool(ctx context.Context, b *client.Board, name string, input [
 		a.console.Warn("error: %s needs a loop: open one with raftboard loop open --ttl 1h, and give it to every call of this agent with --loop", name)
 		return seen, nil
 	}
-	return seen, err
+	return toolset.WithAdvice(name, seen), err
 }

@@ -73,6 +73,8 @@ func (con *Console) globalFlagsFor(named *cobra.Command, given []string) (flags 
 			value = strings.Join(con.g.Endpoints, ",")
 		}
 		switch {
+		case name == "loop" && value == "" && verb == "phase lock" && !slices.Contains(given, "--loop"): // it opens none itself
+			flags += " --loop LOOP"
 		case !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))), slices.Contains(given, "--"+name), named.Flag(name) != f:
 		case verb == "token create" && strings.HasPrefix(name, "token"): // it takes an operator's, not the one that was refused
 		case verb == "phase settle" && named != con.Command && (name == "as" || strings.HasPrefix(name, "token")): // a supervisor types it

@@ -66,18 +66,24 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 	return step.Name
 }
 
-// describeCall finds out whether the caller is in its own way, and then adds its loop to r. A read
-// that fails here only leaves the hint more general.
+// describeCall asks the board what makes a hint exact. If the caller is in its own way, it adds the
+// caller's loop to r. A read that fails here only leaves the hint more general.
 func (rep Reporter) describeCall(ctx context.Context, r *boardpb.Result) nextstep.Call {
 	call := nextstep.Call{Verb: verbOf(rep.Console.Command)}
 	setTwice := call.Verb == "set" && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.YourVersion == 0
 	fenced := r.Holder != "" && (r.Code == boardpb.Code_CODE_NOT_HOLDER || r.Code == boardpb.Code_CODE_NO_LEASE)
-	if !setTwice && !fenced && r.Outcome != boardpb.Outcome_OUTCOME_HELD {
+	undeclared := r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE
+	if !setTwice && !fenced && !undeclared && r.Outcome != boardpb.Outcome_OUTCOME_HELD {
 		return call
 	}
 	defer rep.Remote.Close()
 	b, err := rep.Remote.Board(ctx)
 	if err != nil {
+		return call
+	}
+	if undeclared {
+		described, _, _ := b.Describe(ctx, client.ReadOptions{})
+		call.Namespaces = described.GetHead().GetSettings().GetNamespaces()
 		return call
 	}
 	call.Caller, _ = rep.Remote.Me(ctx)
