@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
+	"raftboard/internal/strictjson"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -204,27 +204,19 @@ func typed[T interface{ lack() string }](run func(context.Context, toolbox, T) (
 			if syntax := (*json.SyntaxError)(nil); errors.As(err, &syntax) {
 				return badInput("the input is no JSON object: " + err.Error()), nil
 			}
-			return badInput("the input does not fit the tool's schema: " + mismatch(err)), nil
+			return badInput("the input does not fit the tool's schema: " + strictjson.Describe(err)), nil
 		}
 		if _, err := d.Token(); err != io.EOF {
 			return badInput("the input is more than one JSON document"), nil
+		}
+		if strictjson.HasLoneSurrogate(input) {
+			return badInput("the input contains half of a surrogate pair"), nil
 		}
 		if why := in.lack(); why != "" {
 			return badInput("the input does not fit the tool's schema: " + why), nil
 		}
 		return run(ctx, box, in)
 	}
-}
-
-// mismatch words a decoding error without the names of Go types, which a model has never seen.
-func mismatch(err error) string {
-	wrong, is := errors.AsType[*json.UnmarshalTypeError](err)
-	if !is {
-		return err.Error()
-	}
-	field := cmp.Or(wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], "it")
-	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "an array", reflect.Bool: "true or false", reflect.Struct: "an object"}
-	return field + " has a JSON " + wrong.Value + " in place of " + cmp.Or(kinds[wrong.Type.Kind()], "a number")
 }
 
 // whole is a number of JSON without a fraction: 3, and 3.0 too.

@@ -2,18 +2,12 @@ package jsonform
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"reflect"
-	"strconv"
-	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/strictjson"
 )
 
 // txnForm is the hint for a txn with members that are not known, or of another type.
@@ -30,27 +24,16 @@ func decodeStrict(raw []byte, v any) *boardpb.Result {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return badRequest(fmt.Sprintf("the input: %s (near byte %d)", misfit(err), dec.InputOffset()), txnForm)
+		return badRequest(fmt.Sprintf("the input: %s (near byte %d)", strictjson.Describe(err), dec.InputOffset()), txnForm)
 	}
 	if _, err := dec.Token(); err != io.EOF {
 		return badRequest(fmt.Sprintf("the input goes on after its end at byte %d",
 			dec.InputOffset()), "")
 	}
-	if HasLoneSurrogate(raw) {
+	if strictjson.HasLoneSurrogate(raw) {
 		return badRequest("the input contains half of a surrogate pair", "send whole Unicode characters")
 	}
 	return nil
-}
-
-// misfit words a decoding error without the names of Go types.
-func misfit(err error) string {
-	wrong, is := errors.AsType[*json.UnmarshalTypeError](err)
-	if !is {
-		return strings.TrimPrefix(err.Error(), "json: ")
-	}
-	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "an array", reflect.Bool: "true or false", reflect.Struct: "an object"}
-	return fmt.Sprintf("%s has a JSON %s in place of %s", cmp.Or(wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], "it"),
-		wrong.Value, cmp.Or(kinds[wrong.Type.Kind()], "a whole number within its range"))
 }
 
 // noRepeats walks the tokens and refuses a member name that occurs twice in one object, and great depth.
@@ -106,27 +89,4 @@ func noRepeats(raw []byte) *boardpb.Result {
 
 func badRequest(message, hint string) *boardpb.Result {
 	return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Message: message, Hint: hint}
-}
-
-// HasLoneSurrogate finds an escape in valid JSON that encoding/json would turn into U+FFFD.
-func HasLoneSurrogate(raw []byte) bool {
-	unitAt := func(i int) rune {
-		if !bytes.HasPrefix(raw[i:], []byte(`\u`)) {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(raw[i+2:i+6]), 16, 16) // the JSON is valid
-		return rune(n)
-	}
-	for i := 0; i < len(raw); i++ {
-		if raw[i] != '\\' {
-			continue
-		}
-		if first := unitAt(i); utf16.IsSurrogate(first) {
-			if i += 6; utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
-				return true
-			}
-		}
-		i++
-	}
-	return false
 }

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/jsonform"
+	"raftboard/internal/strictjson"
 )
 
 // maxElements bounds an array or object that is decoded into Go values, which can be a hundred
@@ -110,7 +110,7 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 		})
 	case kind == reflect.String && raw[0] == '"':
 		var text string
-		if json.Unmarshal(raw, &text) != nil || jsonform.HasLoneSurrogate(raw) {
+		if json.Unmarshal(raw, &text) != nil || strictjson.HasLoneSurrogate(raw) {
 			return badRequest(path, "send whole Unicode characters", "%s contains half of a surrogate pair", path)
 		}
 		return f.parse(path, text, v)

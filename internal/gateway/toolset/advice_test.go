@@ -51,6 +51,15 @@ func TestAWrongTypeIsNamedInTheSchemasWords(t *testing.T) {
 	})
 }
 
+func TestAToolRefusesTextThatDecodingWouldAlter(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		ann.call("bad_request", `half of a surrogate pair`, `bb_append {"key":"facts/a","content":"cut \ud83d"}`)
+		ann.call("bad_request", `half of a surrogate pair`, `msg_post {"content":"cut \ud83d"}`)
+		ann.call("ok", ``, `msg_post {"content":"whole \ud83d\ude80"}`)
+		ann.call("bad_request", `: unknown field "colour"`, `bb_list {"colour":1}`)
+	})
+}
+
 func TestAMissingBoardIsForTheUserToFix(t *testing.T) {
 	run(t, func(t *testing.T, ann, _ *model) {
 		ann.Board = "typo"

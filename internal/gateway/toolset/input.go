@@ -12,6 +12,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"raftboard/client"
+	"raftboard/internal/strictjson"
 )
 
 // The schemas are written by hand: those inferred from Go types allow null, which some models' APIs reject.
@@ -74,6 +75,9 @@ func decode(input []byte, schema *jsonschema.Resolved, into any) error {
 	var fields map[string]any
 	if !utf8.Valid(input) || json.Unmarshal(input, &fields) != nil {
 		return badInput("the input must be one JSON object in UTF-8")
+	}
+	if strictjson.HasLoneSurrogate(input) {
+		return badInput("the input contains half of a surrogate pair")
 	}
 	// Models in strict mode send null for what they leave out.
 	maps.DeleteFunc(fields, func(_ string, value any) bool { return value == nil })

@@ -1,0 +1,55 @@
+package strictjson
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// Describe words a decoding error without the names of Go types, which the reader has never seen.
+func Describe(err error) string {
+	wrong, is := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case errors.Is(err, io.EOF):
+		return "it is empty"
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return "it ends in the middle of a JSON document"
+	case !is:
+		return strings.TrimPrefix(err.Error(), "json: ")
+	}
+	kinds := map[reflect.Kind]string{reflect.String: "a string", reflect.Slice: "an array", reflect.Bool: "true or false",
+		reflect.Struct: "an object", reflect.Float64: "a number"}
+	return fmt.Sprintf("%s has a JSON %s in place of %s", cmp.Or(wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:], "it"),
+		wrong.Value, cmp.Or(kinds[wrong.Type.Kind()], "a whole number within its range"))
+}
+
+// HasLoneSurrogate finds an escape in valid JSON that encoding/json would turn into U+FFFD.
+func HasLoneSurrogate(raw []byte) bool {
+	unitAt := func(i int) rune {
+		if !bytes.HasPrefix(raw[i:], []byte(`\u`)) {
+			return 0
+		}
+		n, _ := strconv.ParseUint(string(raw[i+2:i+6]), 16, 16) // the JSON is valid
+		return rune(n)
+	}
+	for i := 0; i < len(raw); i++ {
+		if raw[i] != '\\' {
+			continue
+		}
+		if first := unitAt(i); utf16.IsSurrogate(first) {
+			if i += 6; utf16.DecodeRune(first, unitAt(i)) == utf8.RuneError {
+				return true
+			}
+		}
+		i++
+	}
+	return false
+}
