@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -43,9 +44,17 @@ func anyBut(roles ...boardpb.Role) role {
 
 func orchestrates(a *boardpb.Actor) bool { return state.HasRole(a, boardpb.Role_ROLE_ORCHESTRATOR) }
 
-// Permit refuses a command whose author lacks the role it needs, or answers nil.
+// Permit refuses a command whose author lacks the role that it needs, or that a member of its txn needs. Otherwise it answers nil.
 func Permit(c *boardpb.Command) *boardpb.Result {
-	if op, _ := operationOf(c.Op); !op.role.allows(c.Actor) {
+	r := permit(c.Actor, c.Op)
+	for _, member := range c.GetTxn().GetOps() {
+		r = cmp.Or(r, permit(c.Actor, member.GetOp()))
+	}
+	return r
+}
+
+func permit(a *boardpb.Actor, arm any) *boardpb.Result {
+	if op, _ := operationOf(arm); !op.role.allows(a) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: op.role.name}
 	}
 	return nil

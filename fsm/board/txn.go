@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// constant: the operation txn. Its members decide its level, surfaces and audit; see eachOperation.
+// constant: the operation txn. Its members decide its level, roles, surfaces and audit.
 var txnOp = newOp(operation[*boardpb.Txn]{role: writers, flags: says, checkWith: checkTxn, recall: recallTxn,
 	keys: func(o *boardpb.Txn) []string {
 		keys := guardKeys(o)
