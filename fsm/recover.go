@@ -19,7 +19,6 @@ func (f *FSM) Recover(r Recovery) {
 	s.Begin(r.Index, r.Term, f.pins.lowest())
 	s.SetTime(s.T(), r.WallMs)
 	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Nodes, c.LeaderId = []*boardpb.Node{r.Self}, "" })
-	s.EndJob(nil) // its board would keep the generations of the lost cluster
 	// A running fork or restore would build its board with the old generations.
 	s.EndJob(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED})
 	s.LiftGenerations(r.WallMs)
