@@ -318,6 +318,9 @@ func (s *script) sameWhenRepeated(cmd *boardpb.Command, first *boardpb.Result) e
 	if first.YourGeneration > 0 && again.YourGeneration != first.YourGeneration {
 		return fmt.Errorf("repeated, it speaks of generation %d instead of %d", again.YourGeneration, first.YourGeneration)
 	}
+	if first.YourVersion > 0 && again.YourVersion != first.YourVersion {
+		return fmt.Errorf("repeated, it speaks of version %d instead of %d", again.YourVersion, first.YourVersion)
+	}
 	if moved := changes(before, s.picture(copied.View())); len(moved) > 0 {
 		return fmt.Errorf("repeated, it changes %q", moved)
 	}

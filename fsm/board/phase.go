@@ -42,12 +42,20 @@ var (
 	phaseReopenOp  = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_REOPEN, operation[*boardpb.PhaseReopen]{})
 	phaseResolveOp = phaseOp(boardpb.AuditOperation_AUDIT_OPERATION_RESOLVE, operation[*boardpb.PhaseResolve]{flags: says, check: checkPhaseResolve,
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
-			if k.Outcome == boardpb.Outcome_OUTCOME_OK && x.Command().GetPhaseResolve().Strategy == boardpb.PhaseStrategy_PHASE_STRATEGY_REMOTE {
+			switch o := x.Command().GetPhaseResolve(); {
+			case k.Outcome == boardpb.Outcome_OUTCOME_OK && o.Strategy == boardpb.PhaseStrategy_PHASE_STRATEGY_REMOTE:
 				recallValue(x, r)
+			case k.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && o.Strategy != boardpb.PhaseStrategy_PHASE_STRATEGY_MERGE:
+				r.YourVersion = o.VersionSeen
 			}
 		}})
 	phaseSettleOp = newOp(operation[*boardpb.PhaseSettle]{role: anyOf(boardpb.Role_ROLE_SUPERVISOR), surface: phaseSurface, flags: says, check: checkPhaseSettle,
 		usesLevel2: func(o *boardpb.PhaseSettle) bool { return o.GetIfVersion() != 0 },
+		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if k.Outcome == boardpb.Outcome_OUTCOME_CONFLICT {
+				r.YourVersion = x.Command().GetPhaseSettle().IfVersion
+			}
+		},
 		storedKey: func(x *state.Txn, o *boardpb.PhaseSettle) string {
 			return state.PhaseKey(x.PhaseConflict(o.Conflict).GetPhase())
 		},

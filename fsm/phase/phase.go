@@ -157,9 +157,8 @@ func complete(x *state.Txn, o *boardpb.PhaseComplete) *boardpb.Result {
 	}
 	if read := o.GetVersionRead(); read > p.Version {
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Key: state.PhaseKey(p.Id), Field: board.FieldVersionRead, Got: read, Limit: p.Version}
-	} else if newest := x.PhaseData(p.Id, p.Version); o.VersionRead != nil && read < p.Version && p.Status == inProgress && newest != nil {
-		since := compare(newest, x.PhaseData(p.Id, read), p.Version, &boardpb.PhaseWrite{Patch: []byte("{}"), VersionRead: &read})
-		return conflict(p, newest, read, since.theirs)
+	} else if o.VersionRead != nil && read < p.Version && p.Status == inProgress && x.PhaseData(p.Id, p.Version) != nil {
+		return changedSince(x, p, read)
 	}
 	next, r := withInputs(x, state.ClonePhase(p), o.Inputs)
 	if r == nil {

@@ -30,8 +30,7 @@ func resolve(x *state.Txn, o *boardpb.PhaseResolve) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Key: state.PhaseKey(p.Id), Field: board.FieldVersionRead,
 			Got: max(o.GetVersionRead(), o.VersionSeen), Limit: p.Version}
 	case o.VersionSeen != p.Version:
-		since := &boardpb.PhaseWrite{Patch: []byte("{}"), VersionRead: &o.VersionSeen}
-		return conflict(p, newest, o.VersionSeen, compare(newest, x.PhaseData(p.Id, o.VersionSeen), p.Version, since).theirs)
+		return changedSince(x, p, o.VersionSeen)
 	}
 	switch o.Strategy {
 	case boardpb.PhaseStrategy_PHASE_STRATEGY_LOCAL:
@@ -88,7 +87,7 @@ func settle(x *state.Txn, o *boardpb.PhaseSettle) *boardpb.Result {
 		return r
 	}
 	if o.IfVersion != 0 && o.IfVersion != p.Version {
-		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: key, Version: p.Version, YourVersion: o.IfVersion, Author: p.Author}
+		return changedSince(x, p, o.IfVersion)
 	}
 	// To keep what is there writes nothing: no lock is in its way, and no status.
 	next, generation, closed := state.ClonePhase(p), uint64(0), closedConflict(x, both, "keep_current")

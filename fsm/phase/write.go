@@ -158,6 +158,13 @@ func conflict(p *boardpb.Phase, newest *boardpb.PhaseData, read uint64, overlap 
 	return r
 }
 
+// changedSince is the conflict of a caller that decided on another version than the newest.
+func changedSince(x *state.Txn, p *boardpb.Phase, read uint64) *boardpb.Result {
+	newest := x.PhaseData(p.Id, p.Version)
+	since := compare(newest, x.PhaseData(p.Id, read), p.Version, &boardpb.PhaseWrite{Patch: []byte("{}"), VersionRead: &read})
+	return conflict(p, newest, read, since.theirs)
+}
+
 // comparison is a change laid beside what others changed since its base.
 type comparison struct {
 	current object
