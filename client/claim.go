@@ -197,6 +197,15 @@ func (l *Loop) adopt(work context.Context, cmd *boardpb.Command, ans answer) (le
 	return leases
 }
 
+// disownLater runs disown and then after in the background, unless the client closes.
+func (l *Loop) disownLater(cmd *boardpb.Command, after func()) (started bool) {
+	l.disowning.Add(1)
+	if started = l.c.start(func() { defer l.disowning.Done(); defer after(); l.disown(cmd) }); !started {
+		l.disowning.Done()
+	}
+	return started
+}
+
 // disown finds out what became of a claim whose caller left, under the same identity,
 // and gives back what it was granted. It owns the claim's seq until it knows: a floor
 // above it would tell the server that the grant was acknowledged, and keepalives would

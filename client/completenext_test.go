@@ -142,3 +142,26 @@ func TestTheItemThatACompletionClaimsCountsAsRead(t *testing.T) {
 		want(t, b.Board, "jobs/b@1", "w2 1")
 	})
 }
+
+// The completion gives up after a minute. The answers come back while the worker tries it a second time.
+func TestADrainingWorkerGivesBackTheNextItemOfAnUnansweredCompletion(t *testing.T) {
+	for outage := 61 * time.Second; outage <= 65*time.Second; outage += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+			ctx, stop := context.WithCancel(t.Context())
+			opts := client.WorkOptions{Pattern: "jobs/*", Duration: time.Hour, Loop: client.LoopOptions{TTL: time.Hour}}
+			b.wantError(b.Work(ctx, opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				b.loseAnswersFor(outage)
+				time.AfterFunc(time.Second, stop)
+				return succeeds(ctx, l)
+			}), nil)
+			b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
+			b.wantItem("jobs/b", boardpb.ItemStatus_ITEM_STATUS_READY, 1, 0)
+		})
+	}
+}
+
+func (b *jobBoard) loseAnswersFor(d time.Duration) {
+	cutReplies(b.cluster, "w1", true, 0)
+	time.AfterFunc(d, func() { cutReplies(b.cluster, "w1", false, 0) })
+}

@@ -23,7 +23,7 @@ type Loop struct {
 	win      *window
 	care     care // of the keeper
 
-	disowning sync.WaitGroup // waiting claims whose callers left, until their grants are given back
+	disowning sync.WaitGroup // claims whose callers left, until their grants are given back
 
 	mu     sync.Mutex
 	leases map[*Lease]bool
@@ -146,7 +146,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 			ans.leases = l.adopt(work, cmd, ans)
 			l.check(ans.result)
 		case errors.Is(err, ErrUnknown) && grants(cmd) && !l.attached:
-			l.c.start(func() { l.disown(cmd) })
+			l.disownLater(cmd, func() {})
 		}
 		return ans, err
 	}
@@ -160,7 +160,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	cmd.Seq, cmd.Floor = seq, floor
 	ans, err := l.b.submit(ctx, cmd)
 	if errors.Is(err, ErrUnknown) {
-		if grants(cmd) && l.c.start(func() { l.disown(cmd) }) {
+		if grants(cmd) && l.disownLater(cmd, func() {}) {
 			return ans, err // disown finishes the seq: until then the floor stays below it
 		}
 		l.win.finish(seq)

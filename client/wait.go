@@ -77,10 +77,7 @@ func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, e
 		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, errors.Unwrap(err), "it waited on the board, and then no node told what became of it")
 	}
 	if err != nil {
-		l.disowning.Add(1)
-		if !l.c.start(func() { defer l.disowning.Done(); defer release(); l.disown(cmd) }) {
-			l.disowning.Done()
-		}
+		l.disownLater(cmd, release)
 		return ans, err
 	}
 	release()

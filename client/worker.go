@@ -286,8 +286,8 @@ func (w *worker) close(loop *Loop) {
 	}
 	ctx, cancel := w.callContext(w.b.c.cfg.Timeout)
 	defer cancel()
-	// An interrupted wait may have been granted an item. Closing the loop before that item has been
-	// given back would cost it an attempt.
+	// An unanswered claim or completion may have been granted an item. Closing the loop before that item
+	// has been given back would cost it an attempt.
 	givenBack := make(chan struct{})
 	go func() { loop.disowning.Wait(); close(givenBack) }()
 	select {
