@@ -165,3 +165,17 @@ func (b *jobBoard) loseAnswersFor(d time.Duration) {
 	cutReplies(b.cluster, "w1", true, 0)
 	time.AfterFunc(d, func() { cutReplies(b.cluster, "w1", false, 0) })
 }
+
+func TestWorkDoesNotBeginUnderALeaseThatRanOutOnItsWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a", "jobs/b")
+		b.wantError(b.work(client.WorkOptions{UntilEmpty: true, Duration: 15 * time.Second}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Key() == "jobs/a" {
+				b.loseAnswersFor(20 * time.Second)
+			} else if l.Generation() == 1 {
+				t.Error("the work began, although anybody could have had the item")
+			}
+			return succeeds(ctx, l)
+		}, "jobs/a 1 done", "jobs/b 1 lost", "jobs/b 2 done"), nil)
+	})
+}

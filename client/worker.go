@@ -217,7 +217,8 @@ func (w *worker) series(loop *Loop) error {
 
 // attempt works on one item. It also returns the next one, if the completion claimed it.
 func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease) {
-	if w.claiming.Err() != nil {
+	// A grant can be out of date when it arrives, if its first answer was lost. Others may have the item then.
+	if w.claiming.Err() != nil || !time.Now().Before(lease.Deadline()) {
 		return w.giveBack(lease, nil), nil
 	}
 	// An abort ends only fn's context: the lease is renewed until fn has returned.
