@@ -85,13 +85,13 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	var notParked error
 	if w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts {
-		notParked = w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return lease.Park(ctx, reason(cause)) })
+		notParked = w.insistWithReason(lease, cause, lease.Park)
 		if notParked == nil {
 			return lease.attemptWith(AttemptParked, cause)
 		}
 	}
-	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) {
-		return lease.Fail(ctx, reason(cause), w.retryAfter(lease))
+	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
+		return lease.Fail(ctx, reason, w.retryAfter(lease))
 	})
 	if err != nil {
 		return w.lookUp(lease, err)
@@ -110,6 +110,19 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 		}
 	}
 	return lease.attemptWith(AttemptFailed, cause)
+}
+
+// rejectedReason stands in for a reason that a node's hook does not accept.
+const rejectedReason = "a hook rejected the reason; see the worker's log"
+
+// insistWithReason is insist for a failure. It must get through even if its reason does not, or the item
+// would stay held until its lease ran out, and would never be parked.
+func (w *worker) insistWithReason(lease *Lease, cause error, send func(context.Context, string) (*boardpb.Result, error)) error {
+	err := w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return send(ctx, reason(cause)) })
+	if refused, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrForbidden) && refused.Result.Field == "hook" {
+		return w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return send(ctx, rejectedReason) })
+	}
+	return err
 }
 
 func (w *worker) giveBack(lease *Lease, cause error) Attempt {

@@ -34,6 +34,11 @@ func jobSettings(maxAttempts uint32, maxBytes uint64) *boardpb.BoardSettings {
 func newJobBoard(t *testing.T, nodes int, level uint32, settings *boardpb.BoardSettings, items ...string) *jobBoard {
 	t.Helper()
 	cluster := clustertest.Start(t, clustertest.Options{Nodes: nodes, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }})
+	return jobBoardOn(t, cluster, settings, items...)
+}
+
+func jobBoardOn(t *testing.T, cluster *clustertest.Cluster, settings *boardpb.BoardSettings, items ...string) *jobBoard {
+	t.Helper()
 	c := dial(t, cluster, "w1", cluster.Addrs()...)
 	res, err := c.CreateBoard(t.Context(), "jobs", settings)
 	ok(t, "create the board", res, err)

@@ -4,6 +4,7 @@ import threading
 from contextlib import suppress
 
 import pytest
+from cluster import Cluster
 
 import raftboard
 from raftboard import Item, LeaseLost
@@ -254,3 +255,24 @@ def test_a_stopped_worker_gives_back_what_its_unanswered_completion_claimed(boar
     next(watch)
     assert record(board)["state"] == "done"
     assert record(board, "claims/b")["attempts"] == 0
+
+
+HOOK = """#!/bin/sh
+while read -r line; do
+  case $line in *hunter2*) echo '{"reject":"hunter2 is a password"}' ;; *) echo '{}' ;; esac
+done
+"""
+
+
+def test_an_item_fails_although_a_hook_rejects_the_reason(binary, tmp_path):
+    (tmp_path / "before-write").write_text(HOOK)
+    (tmp_path / "before-write").chmod(0o700)
+    with Cluster(binary, tmp_path, size=1, secure=False, flags=("--hooks=.",)) as node, node.operator() as board:
+        board.post("claims/a", 1)
+        with pytest.raises(raftboard.Stuck):
+            board.work("claims/*", lambda lease: "hunter2", until_empty=True, max_attempts=1)
+        board.post("claims/b", 2)
+        with pytest.raises(ValueError, match="hunter2"), board.claim("claims/b"):
+            raise ValueError("hunter2")
+        assert "hook rejected the reason" in record(board)["reason"]
+        assert "hook rejected the reason" in record(board, "claims/b")["reason"]
