@@ -93,7 +93,7 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 	if stringFrom(ctx, identityKey) != "" { // of the caller's: one command alone may go under it
 		ans, err = l.submit(ctx, work, waiting(cmd, opts.Wait))
 	} else {
-		ans, err = l.claimWithin(ctx, work, cmd, opts.Wait)
+		ans, err = l.claimWithin(ctx, work, cmd, opts.Wait, 0)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -192,7 +192,7 @@ func grantedKey(cmd *boardpb.Command, res *boardpb.Result) string {
 // adopt makes the leases of what an answer grants, in the care of the keeper.
 func (l *Loop) adopt(work context.Context, cmd *boardpb.Command, ans answer) (leases []*Lease) {
 	for _, g := range granted(cmd, ans.result) {
-		leases = append(leases, l.grant(work, cmd.Seq, g, ans.sentAt))
+		leases = append(leases, l.grant(work, cmd, g, ans.sentAt))
 	}
 	return leases
 }

@@ -18,20 +18,21 @@ import (
 // Its writes go to the server even when it is lost. They are fenced there: the server's
 // refusal is the truth, and tells who holds the key now.
 type Lease struct {
-	loop       *Loop
-	id         leaseID
-	claimed    *boardpb.Result // the answer that granted it
-	value      []byte
-	previous   []*boardpb.Previous
-	attempts   uint32
-	duration   time.Duration
-	grantSeq   uint64 // 0: granted under a key, so acknowledged by nature
-	version    uint64
-	ctx        context.Context
-	cancel     context.CancelCauseFunc
-	stopFollow func() bool // stops watching the context of the work
-	lost       chan struct{}
-	inDoubt    atomic.Bool // it may have ended without the board saying so
+	loop        *Loop
+	id          leaseID
+	claimed     *boardpb.Result // the answer that granted it
+	value       []byte
+	previous    []*boardpb.Previous
+	attempts    uint32
+	duration    time.Duration
+	grantSeq    uint64 // 0: granted under a key, so acknowledged by nature
+	version     uint64
+	provisional bool // a wait got it, and it lapses early unless it is renewed
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	stopFollow  func() bool // stops watching the context of the work
+	lost        chan struct{}
+	inDoubt     atomic.Bool // it may have ended without the board saying so
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -234,7 +235,7 @@ func overBy(err error) (boardpb.EndedBy, bool) {
 
 // grant makes the Lease of an answer, or renews the one there is already. Its deadline
 // counts from before the answered try was sent: nothing the server said is older.
-func (l *Loop) grant(work context.Context, seq uint64, g grant, sentAt time.Time) *Lease {
+func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt time.Time) *Lease {
 	id := leaseID{g.key, g.res.Generation}
 	duration := time.Duration(g.res.DurationMs) * time.Millisecond
 	left := timeLeft(g.res)
@@ -242,11 +243,12 @@ func (l *Loop) grant(work context.Context, seq uint64, g grant, sentAt time.Time
 		have.until(sentAt.Add(left))
 		return have
 	}
+	provisional := cmd.GetClaimNext().GetConfirmMs() > 0
 	lease := &Lease{
 		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
-		duration: duration, grantSeq: seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
-		// A lease that was let go and claimed again may not be covered by keepalives.
-		explicit: g.res.Renewed,
+		duration: duration, grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
+		// Keepalives may not cover a lease that was let go and claimed again, nor one that had to be confirmed.
+		explicit: g.res.Renewed || provisional, provisional: provisional,
 	}
 	if lease.duration <= 0 {
 		lease.duration = left

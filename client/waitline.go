@@ -70,7 +70,8 @@ func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 }
 
 // claimWithin claims, and waits if that can help: on the board if there is room, else by polling.
-func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
+// With confirm, the next item that a wait on the board is granted lapses after that time unless it is renewed.
+func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait, confirm time.Duration) (answer, error) {
 	ans, last, err := l.search(ctx, work, cmd)
 	if err != nil || wait == 0 || !passes(ans.result) {
 		return ans, err
@@ -80,7 +81,7 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	defer leave()
 	limited := cmd.GetClaimNext() != nil // claims of a key keep their order of arrival as far as possible
 	if !limited || line.onBoard.tryTake() {
-		ans, _, err = l.search(ctx, work, waiting(last, wait))
+		ans, err = l.waitOnBoard(ctx, work, last, wait, confirm)
 		if limited {
 			line.onBoard.give()
 		}
@@ -89,6 +90,18 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 		}
 	}
 	return l.poll(ctx, work, cmd, line, until)
+}
+
+func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait, confirm time.Duration) (answer, error) {
+	waits := waiting(cmd, wait)
+	if confirm > 0 {
+		waits.GetClaimNext().ConfirmMs = wholeMillis(confirm)
+	}
+	ans, _, err := l.search(ctx, work, waits)
+	if confirm > 0 && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE { // at feature level 1 every grant counts
+		return l.waitOnBoard(ctx, work, cmd, wait, 0)
+	}
+	return ans, err
 }
 
 func noRoomToWait(res *boardpb.Result) bool {

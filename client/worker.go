@@ -239,9 +239,14 @@ func (w *worker) claimOp() *boardpb.ClaimNext {
 // next claims the next item, and waits for one if none is ready.
 func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
-		lease, res, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: w.claimOp()}})
-		_, err = lenient(res, err)
-		return lease, err
+		ans, err := loop.claimWithin(ctx, holding, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: w.claimOp()}}, wait, w.confirmTime())
+		if len(ans.leases) > 0 {
+			return w.confirm(ans.leases[0]), nil
+		}
+		if err == nil {
+			_, err = refusal(ans.result)
+		}
+		return nil, err
 	}
 	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
 	ctx, cancel := outlast(w.claiming, partingTime)
@@ -266,6 +271,29 @@ func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 		err = w.b.c.rest(w.claiming, idle-time.Since(asked)) // a wait that ends at once must not spin
 	}
 	return lease, err
+}
+
+// confirmTime is how long the grant to a waiting slot lasts until the slot confirms it. If the worker has
+// died in its wait, the item is free again after that time, and has used no attempt.
+func (w *worker) confirmTime() time.Duration {
+	const longest = 5 * time.Second
+	if w.opts.Duration > 0 {
+		return min(w.opts.Duration/2, longest)
+	}
+	return longest
+}
+
+// confirm gives a grant its whole duration. If that fails, it gives the item back and returns nil.
+func (w *worker) confirm(lease *Lease) *Lease {
+	if !lease.provisional {
+		return lease
+	}
+	if w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return lease.Heartbeat(ctx, 0) }) == nil {
+		return lease
+	}
+	w.giveBack(lease, nil)
+	lease.LetGo()
+	return nil
 }
 
 // outlast returns a context that ends d after its parent, or d from now if the parent has ended.

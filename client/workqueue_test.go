@@ -270,3 +270,36 @@ func TestWorkRefundsAnItemThatReachesItsOwnIdleSlot(t *testing.T) {
 		}
 	})
 }
+
+func TestAWorkerThatDiedWhileItWaitedCostsNoAttempt(t *testing.T) {
+	for _, ttl := range []time.Duration{2 * time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, 2, jobSettings(0, 0))
+			dead := dial(t, b.cluster, "w2", b.cluster.Addrs()...)
+			go func() {
+				_ = dead.Board("jobs").Work(t.Context(), client.WorkOptions{Pattern: "jobs/*", Duration: ttl}, alwaysFails)
+			}()
+			time.Sleep(30 * time.Second) // past the grace of the first election
+			_ = dead.Close()
+			b.enqueue(&boardpb.Item{Key: "jobs/a"})
+			time.Sleep(6 * time.Second)
+			b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_READY, 1, 0)
+		})
+	}
+}
+
+func TestAWorkerKeepsAnItemThatItWaitedFor(t *testing.T) {
+	for _, level := range []uint32{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, level, jobSettings(0, 0))
+			time.AfterFunc(7*time.Second, func() { _, _ = b.Post(t.Context(), "jobs/a", []byte("1")) })
+			ctx, stop := context.WithCancel(t.Context())
+			b.wantError(b.Work(ctx, client.WorkOptions{Pattern: "jobs/*", Duration: time.Minute}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				stop()
+				time.Sleep(3 * l.Duration())
+				return client.Done{}, ctx.Err()
+			}), nil)
+			b.wantItem("jobs/a", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
+		})
+	}
+}
