@@ -5,6 +5,7 @@ import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from typing import TypeVar
 
 from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
@@ -16,20 +17,28 @@ CLEANUP_TIME = 60.0
 MAX_REASON_BYTES = 512
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
+Cause = TypeVar("Cause", bound=BaseException | None)
+
 
 def failure_reason(cause: str | BaseException) -> str:
+    if isinstance(cause, _RejectedReason):
+        return REJECTED_REASON
     text = cause if isinstance(cause, str) else f"{type(cause).__name__}: {cause}"
     return text.replace("\0", "").encode(errors="replace")[:MAX_REASON_BYTES].decode(errors="ignore")
 
 
-async def send_reason(cause: BaseException, fail: Callable[[str], Awaitable[object]]) -> None:
+class _RejectedReason(Exception):
+    """Stands in for a cause whose text a node's hook does not accept."""
+
+
+async def with_reason(cause: Cause, send: Callable[[Cause | Exception], Awaitable[object]]) -> None:
     """A failure must get through even if its reason does not, or the item would never be parked."""
     try:
-        await fail(failure_reason(cause))
+        await send(cause)
     except Error as error:
         if (error.code, error.json.get("field")) != ("forbidden", "hook"):
             raise
-        await fail(REJECTED_REASON)
+        await send(_RejectedReason())
 
 
 def retry_delay(grant: Object) -> float:
@@ -193,16 +202,15 @@ class Claim:
     def _hold(self, grant: Object, sent: float) -> Hold:
         return Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
 
-    async def _release(self, hold: Hold, cause: BaseException | None) -> None:
-        def send(action: str, **body: object) -> Awaitable[Object]:
-            request = post(f"claims/{hold.grant['lease']}/{action}", **body)
-            return hold.finish(request, "" if hold.loss() else "given_back")
+    def _release(self, grant: Object, cause: BaseException | None) -> Request:
+        path = f"claims/{grant['lease']}"
+        if self.delivered and isinstance(cause, Exception):
+            return post(f"{path}/fail", reason=failure_reason(cause), retry_after_ms=millis(retry_delay(grant)))
+        return post(f"{path}/release", refund=cause is not None or not self.delivered)
 
-        if not (self.delivered and isinstance(cause, Exception)):
-            await send("release", refund=cause is not None or not self.delivered)
-            return
-        delay = millis(retry_delay(hold.grant))
-        await send_reason(cause, lambda reason: send("fail", reason=reason, retry_after_ms=delay))
+    async def _end(self, hold: Hold, cause: BaseException | None) -> None:
+        how = "" if hold.loss() else "given_back"
+        await with_reason(cause, lambda shown: hold.finish(self._release(hold.grant, shown), how))
 
     async def _open_loop(self) -> None:
         if not self._loop:
@@ -246,7 +254,7 @@ class Claim:
         for hold in self.holds:
             if not hold.ended:
                 try:
-                    await self._release(hold, cause)
+                    await self._end(hold, cause)
                 except LeaseLost as error:
                     self._refused_release = error
         await self._close_loop()

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 from ._client import Client
 from ._engine import backoff, first, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._holding import MAX_WAIT, ChainedClaim, Claim, send_reason
+from ._holding import MAX_WAIT, ChainedClaim, Claim, with_reason
 from ._lease import AsyncLease
 from ._records import encode, given, millis
 from ._session import Request, get
@@ -187,4 +187,4 @@ class Worker:
         if not lease._held.ended:
             park = bool(self.max_attempts and lease.attempt >= self.max_attempts)
             delay = None if park else self.retry_after
-            await send_reason(error, lambda reason: lease.fail(reason, retry_after=delay, park=park))
+            await with_reason(error, lambda shown: lease.fail(shown, retry_after=delay, park=park))
