@@ -175,7 +175,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.seen.changed = make(chan struct{})
 	n.proposer = &proposer{n: n}
 	n.transport = guardTransport(tr, n.clock.source.Mono)
-	n.transport.log, n.transport.running = n.log, &n.futures
+	n.transport.log = n.log
 	n.transport.raftLog, n.transport.offerWait = raftlog.New(n.log.Named("raft"), n.nameOf), cfg.Timing.Election
 	n.fence, n.asks = newRounds(n, n.fenceRound), newRounds(n, n.askLeader)
 	n.fsm = fsm.New(fsm.Options{Trace: cfg.Trace, Served: cfg.Served, Fatal: n.fail,
@@ -399,12 +399,15 @@ func (n *Node) Close(ctx context.Context) error {
 	n.futures.wait(drain)
 	n.sentinel.closing.Store(true)
 	n.transport.release()
-	stopped := n.raft.Shutdown().Error()
+	// Raft would close the transport only after its calls have returned, and a hung peer holds them for rpcTimeout.
+	shutdown := n.raft.Shutdown()
+	stopped := errors.Join(n.transport.Close(), shutdown.Error())
 	n.fsm.Close()
 	n.roles.end()
 	n.loops.Wait()
 	last, cancelLast := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancelLast()
 	n.futures.wait(last)
+	n.transport.running.wait(last)
 	return errors.Join(stopped, n.stores.close())
 }

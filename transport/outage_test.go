@@ -116,3 +116,21 @@ func TestStatusWarnsOfASurplusVoterAndOfTwoVoters(t *testing.T) {
 		}
 	})
 }
+
+func TestAStopDoesNotWaitForRaftsCallsToAHungMember(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c, news := loggedCluster(t, func(*transport.Config) {})
+		leader := c.Leader()
+		c.Isolate(c.Follower())
+		time.Sleep(time.Second)
+		news()
+		began := time.Now()
+		noError(t, c.Stop(leader))
+		if took := time.Since(began); took > 7*time.Second { // gRPC gives the member 6 s to finish its calls
+			t.Errorf("the stop took %v", took)
+		}
+		log := news()
+		wantInLog(t, log, "[ERROR]", 0)
+		wantInLog(t, log, "closed pipe", 0)
+	})
+}

@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -51,7 +52,7 @@ func (l *Logger) filter(level hclog.Level, msg string, args []any) {
 		level = hclog.Debug
 	case "failed to appendEntries to", "failed to pipeline appendEntries", "failed to start pipeline replication to":
 		level = hclog.Debug // raft tries again, and the heartbeats show whether the member is gone
-	case "failed to install snapshot", "failed to send snapshot to":
+	case "failed to install snapshot", "failed to send snapshot to", "failed to copy snapshot":
 		if l.Silent(peer) || closedHere(err) {
 			level = hclog.Debug
 		}
@@ -152,5 +153,9 @@ func peerAndError(args []any) (peer string, err error) {
 
 // closedHere recognises the errors that this node causes by stopping.
 func closedHere(err error) bool {
-	return errors.Is(err, raft.ErrTransportShutdown) || errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe)
+	if codec, ok := err.(interface{ Cause() error }); ok { // msgpack's errors have no Unwrap
+		err = codec.Cause()
+	}
+	return errors.Is(err, raft.ErrTransportShutdown) || errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe) ||
+		errors.Is(err, context.Canceled)
 }

@@ -39,7 +39,8 @@ type streamLayer struct {
 
 	greeting chan struct{} // a token for each handshake under way
 	accepted chan net.Conn
-	done     chan struct{}
+	life     context.Context // ends with Close
+	end      context.CancelFunc
 	closing  sync.Once
 	running  sync.WaitGroup
 
@@ -67,9 +68,9 @@ func newStreamLayer(cfg streamLayerConfig) *streamLayer {
 		rejects:           rate.Sometimes{First: 1, Interval: rejectLogEvery},
 		greeting:          make(chan struct{}, maxHandshakes),
 		accepted:          make(chan net.Conn),
-		done:              make(chan struct{}),
 		open:              map[*trackedConn]struct{}{},
 	}
+	l.life, l.end = context.WithCancel(context.Background())
 	l.running.Go(l.listen)
 	return l
 }
@@ -80,7 +81,7 @@ func (l *streamLayer) listen() {
 		conn, err := l.listener.Accept()
 		if err != nil {
 			select {
-			case <-l.done:
+			case <-l.life.Done():
 				return
 			case <-time.After(50 * time.Millisecond): // out of descriptors, perhaps: never spin
 				continue
@@ -115,7 +116,7 @@ func (l *streamLayer) welcome(raw *trackedConn) {
 	l.mu.Unlock()
 	select {
 	case l.accepted <- conn:
-	case <-l.done:
+	case <-l.life.Done():
 		conn.Close()
 	}
 }
@@ -135,7 +136,7 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.accepted:
 		return conn, nil
-	case <-l.done:
+	case <-l.life.Done():
 		return nil, net.ErrClosed
 	}
 }
@@ -149,7 +150,7 @@ func (l *streamLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Co
 	if !known {
 		return nil, fmt.Errorf("no address is known for node %s", id)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(l.life, timeout)
 	defer cancel()
 	raw, err := l.dial(ctx, addr)
 	if err != nil {
@@ -173,7 +174,7 @@ func (l *streamLayer) dialSelf() (net.Conn, error) {
 	select {
 	case l.accepted <- l.track(far):
 		return l.track(near), nil
-	case <-l.done:
+	case <-l.life.Done():
 		return nil, errors.Join(net.ErrClosed, near.Close(), far.Close())
 	}
 }
@@ -182,7 +183,7 @@ func (l *streamLayer) dialSelf() (net.Conn, error) {
 func (l *streamLayer) Close() error {
 	var err error
 	l.closing.Do(func() {
-		close(l.done)
+		l.end()
 		err = l.listener.Close()
 		l.mu.Lock()
 		open := l.open

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -182,5 +183,18 @@ func TestP27TheAddressBookSurvivesARestartAndADamagedFileIsForgotten(t *testing.
 	}
 	if n := len(OpenAddressBook(path, hclog.NewNullLogger()).all()); n != 0 {
 		t.Errorf("a damaged book has %d nodes", n)
+	}
+}
+
+func TestCloseEndsADialThatHangs(t *testing.T) {
+	a, b := layer(t, "a", "c"), layer(t, "b", "c")
+	a.book.learn(&boardpb.Node{Id: "b", Name: "b", RaftAddr: b.listener.Addr().String()})
+	a.dial = func(ctx context.Context, _ string) (net.Conn, error) {
+		go a.Close()
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	if _, err := a.Dial("b", time.Minute); !errors.Is(err, context.Canceled) {
+		t.Errorf("the dial ended with %v", err)
 	}
 }
