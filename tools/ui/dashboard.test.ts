@@ -229,7 +229,7 @@ test("agents' text stays text, and the policy would stop it otherwise", async (t
   const markup = '"><img src=x onerror=alert(1)><script>alert(1)</script>';
   const board = await researchBoard("hostile", markup + "W".repeat(60));
   await board.call("items/release", { key: "claims/compare-pricing", reason: markup });
-  await board.call("append/facts/bidi", '"a\\u202eb"');
+  await board.call("append/facts/bidi", JSON.stringify(`a\u202eb\u2060${"\n".repeat(3000)}the end`));
   const { page, faults } = await openTab(`${origin}/ui/`, operator, { viewport: { width: 360, height: 860 } });
   t.after(() => page.close());
   for (const screen of CONTENT) {
@@ -239,7 +239,12 @@ test("agents' text stays text, and the policy would stop it otherwise", async (t
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, screen);
   }
   await go(page, "hostile/item?key=facts/bidi");
-  await see(page, "a\\u{202e}b");
+  await see(page, "a\\u{202e}b\\u{2060}");
+  assert.ok(await page.evaluate(() => document.documentElement.scrollHeight < 5000), "empty lines push the rest of the page away");
+  await button(page, "Show all").click();
+  await see(page, "the end");
+  await page.goto(`${origin}/ui/#/hostile/item?key=c\u202ed`);
+  await see(page.locator("h1"), "c\\u{202e}d");
   assert.equal(faults.join(), "");
   await assert.rejects(page.evaluate("document.body.innerHTML = '<b>'"), /TrustedHTML/);
   await assert.rejects(page.evaluate((url) => fetch(url, { mode: "no-cors" }), `https://${nodes[1].http}/ui/`));

@@ -1,6 +1,7 @@
 // The frame around the screens: signing in, navigation, and the state of the connection.
 import { switchToken, token } from "./api.js";
 import { Dialog } from "./dialog.js";
+import { visible } from "./format.js";
 import { SessionContext, useLive, useSession, useWindowEvent } from "./live.js";
 import { recordSample } from "./plots.js";
 import { currentRoute, href } from "./route.js";
@@ -93,7 +94,7 @@ function Dashboard({ onRefused }) {
   const cluster = useLive((get) => get("/cluster"), [], { everyMs: 2000 });
   const { data: pulse, error } = useLive(loadPulse, []);
   const { view, title = "Not found" } = SCREENS.find(({ name }) => name === screen) ?? {};
-  const heading = (screen === "item" && params.key) || title;
+  const heading = (screen === "item" && visible(params.key)) || title;
   const shownHeading = useRef(heading);
 
   useLayoutEffect(() => {

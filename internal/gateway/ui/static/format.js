@@ -20,7 +20,7 @@ export function bytes(n) {
   return `${number(n / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
-const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u{e0000}-\u{e007f}]/gu;
+const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u2060-\u2064\ufeff\u{e0000}-\u{e007f}]/gu;
 
 /** Spells out the characters that would hide or reorder an agent's text. @param {string} text */
 export const visible = (text = "") => text.replace(INVISIBLE, (c) => `\\u{${c.codePointAt(0)?.toString(16)}}`);

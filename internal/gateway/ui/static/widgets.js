@@ -75,12 +75,14 @@ export const show = ({ data, error }, render) =>
   html`${error && h(LoadError, { error })}${data ? render(data) : !error && html`<p class="empty" aria-busy="true">Loading…</p>`}`;
 
 const SHOWN_CHARACTERS = 4000;
+const SHOWN_LINES = 60;
 
 /** @param {{text: string}} props */
 function LongText({ text }) {
   const [whole, setWhole] = useState(false);
-  const cut = !whole && text.length > SHOWN_CHARACTERS;
-  return html`<pre>${cut ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text}</pre>
+  const start = text.slice(0, SHOWN_CHARACTERS).split("\n", SHOWN_LINES).join("\n");
+  const cut = !whole && start.length < text.length;
+  return html`<pre>${cut ? `${start}…` : text}</pre>
     ${cut && html`<button type="button" onClick=${() => setWhole(true)}>Show all</button>`}`;
 }
 

@@ -64,7 +64,7 @@ export function ClusterScreen() {
         (l) => l.term,
         [
           ["Term", (l) => l.term],
-          ["Leader", (l) => nodes.find((node) => node.id === l.node_id)?.name ?? l.node_id],
+          ["Leader", (l) => nodes.find((node) => node.id === l.node_id)?.name ?? html`A former member <small>${l.node_id}</small>`],
           ["Last commit before it", (l) => age(l.time) || "–", "number"],
         ],
         "No node has led yet.",
