@@ -12,6 +12,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/platform"
 )
 
 // Survivor is all that a stopped node has: its newest readable snapshot, and every log entry after it. Nobody
@@ -51,7 +52,11 @@ func openExistingDir(path string) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, versionFile)); err != nil && !errors.Is(err, os.ErrPermission) {
 		return nil, &DirError{Dir: path, What: "it is not a raftboard data directory: " + err.Error(), Cause: err, Hint: "give the node's --data-dir"}
 	}
-	return OpenDir(path, Want{})
+	d, err := OpenDir(path, Want{})
+	if dirErr, ok := errors.AsType[*DirError](err); ok && errors.Is(err, platform.ErrLocked) {
+		dirErr.Hint = "stop the node first, for example with: systemctl stop raftboard"
+	}
+	return d, err
 }
 
 // View is the survivor's state.

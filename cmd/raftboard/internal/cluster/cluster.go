@@ -119,12 +119,15 @@ func troubles(nodes []*wirepb.NodeState) (list []string) {
 
 func statusTitle(s *wirepb.StatusResponse) string {
 	answering := 0
-	up := int64(0)
+	up, term := int64(0), s.GetLeader().GetTerm()
 	for _, n := range s.GetNodes() {
 		if n.GetRole() != "unreachable" && n.GetSuffrage() == "voter" {
 			answering++
 		}
 		up = max(up, n.GetUptimeMs())
+		if s.GetLeader() == nil {
+			term = max(term, n.GetTerm())
+		}
 	}
 	name := cmp.Or(s.GetClusterName(), s.GetClusterId())
 	voters := fmt.Sprintf("%d/%d voters   can lose %d", answering, s.GetVoters(), s.GetCanLose())
@@ -132,7 +135,7 @@ func statusTitle(s *wirepb.StatusResponse) string {
 		voters = fmt.Sprintf("%d voters, others not asked", s.GetVoters())
 	}
 	return fmt.Sprintf("CLUSTER %s   %s   %s   term %d   up %s", render.Or(name), s.GetHealth(), voters,
-		s.GetLeader().GetTerm(), render.Duration(up))
+		term, render.Duration(up))
 }
 
 // statusRest is what stands below the table: boards, holds that look stuck, warnings.

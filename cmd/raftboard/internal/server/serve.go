@@ -347,7 +347,8 @@ func dashboardURL(cfg transport.Config, addr string) string {
 		return ""
 	}
 	host, _, _ := net.SplitHostPort(cfg.HTTPAddr) // the certificate may have the name and not its address
-	if net.ParseIP(bound).IsUnspecified() {
+	grpcHost, _, _ := net.SplitHostPort(cfg.GRPCAddr)
+	if net.ParseIP(bound).IsUnspecified() || host == grpcHost && cfg.AdvertiseGRPC != "" {
 		host, _, _ = net.SplitHostPort(cfg.AdvertiseGRPC)
 	}
 	scheme := "http://"
