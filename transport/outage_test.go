@@ -2,11 +2,13 @@ package transport_test
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"raftboard/node"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
@@ -132,5 +134,54 @@ func TestAStopDoesNotWaitForRaftsCallsToAHungMember(t *testing.T) {
 		log := news()
 		wantInLog(t, log, "[ERROR]", 0)
 		wantInLog(t, log, "closed pipe", 0)
+	})
+}
+
+func TestStatusTellsANodeThatStartsFromOneThatLostItsData(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		var slowDisk atomic.Bool
+		opened := make(chan struct{})
+		c, _ := loggedCluster(t, func(cfg *transport.Config) {
+			open := cfg.OpenStores
+			cfg.OpenStores = func(d *node.Dir, logger hclog.Logger) (node.Stores, error) {
+				if slowDisk.Load() {
+					<-opened
+				}
+				return open(d, logger)
+			}
+		})
+		leader, away := c.Leader(), c.Follower()
+		awaitNote := func(text string) {
+			c.Eventually(text, func() bool { return strings.Contains(clusterStatus(t, c, leader).Nodes[away].Note, text) })
+		}
+		c.Kill(away)
+		slowDisk.Store(true)
+		started := make(chan error, 1)
+		go func() { started <- c.TryRestart(away) }()
+		awaitNote("this node is starting")
+		close(opened)
+		noError(t, <-started)
+
+		c.Kill(away)
+		c.Wipe(away)
+		c.Restart(away)
+		awaitNote("an empty data directory")
+	})
+}
+
+func TestTheLogSaysWhoActedOnWhichNode(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c, news := loggedCluster(t, func(*transport.Config) {})
+		next := c.Follower()
+		op, ctx := operator(t, c, c.Leader())
+		name := c.Members[next].Name
+		_, err := op.StepDown(ctx, &wirepb.StepDownRequest{To: name})
+		noError(t, err)
+		wantInLog(t, news(), "Cluster/StepDown node="+name+" by=", 1)
+		op, ctx = operator(t, c, c.Leader())
+		name = c.Members[c.Follower()].Name
+		_, err = op.Remove(ctx, &wirepb.RemoveRequest{Id: name})
+		noError(t, err)
+		wantInLog(t, news(), "Cluster/Remove node="+name+" by=", 1)
 	})
 }

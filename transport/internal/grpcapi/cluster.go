@@ -76,7 +76,7 @@ func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.
 // onLeader runs an operator's act where it belongs: here if this node leads, else by asking
 // the leader, one hop at most. What was not done is tried again while there is time, since
 // an act may begin with handing the leadership over.
-func onLeader[Request, Response any](ctx context.Context, f *ClusterFace,
+func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, target string,
 	method func(wirepb.ClusterClient, context.Context, Request, ...grpc.CallOption) (Response, error), request Request,
 	here func(context.Context, *node.Node) error) error {
 	actor, err := f.operator(ctx)
@@ -87,8 +87,7 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace,
 		_, err := method(c, ctx, request)
 		return err
 	}
-	act, _ := grpc.Method(ctx) // which the replicated log does not hold
-	f.Logger.Info("an operator acts on the cluster", "act", act, "by", actor.Principal, "acting_for", actor.ActingFor)
+	f.logAct(actor, act, target)
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for {
@@ -102,6 +101,11 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace,
 			return err
 		}
 	}
+}
+
+// logAct leaves the only trace of who changed the members or the leader: the replicated log does not hold that.
+func (f *ClusterFace) logAct(actor *boardpb.Actor, act, target string) {
+	f.Logger.Info("an operator acts on the cluster", "act", act, "node", refusal.Clip(target, 64), "by", actor.Principal, "acting_for", actor.ActingFor)
 }
 
 // fieldMajority marks the refusal of majorityLost, so that the client stops retrying at this node.
@@ -121,7 +125,7 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 		return nil
 	}
 	lost := refusal.NotDone(
-		fmt.Sprintf("%d of the %d voters answer, and a change of the members needs %d: nothing was changed", reachable, len(voters), need),
+		fmt.Sprintf("%d of the %d voters answer, and this needs %d: nothing was changed", reachable, len(voters), need),
 		fmt.Sprintf("run `raftboard serve` again for %d of these, each on its own data directory: %s; then repeat this. "+
 			"If they are gone for good, see `raftboard recover --help`", need-reachable, strings.Join(missing, ", ")))
 	lost.Field = fieldMajority
@@ -169,25 +173,25 @@ func (f *ClusterFace) once(ctx context.Context, actor *boardpb.Actor,
 func (f *ClusterFace) Add(ctx context.Context, request *wirepb.AddRequest) (*wirepb.AddResponse, error) {
 	answer := &wirepb.AddResponse{Message: fmt.Sprintf(
 		"the name %s may be used again: start the node with an empty --data-dir and --join", request.Name)}
-	return answer, onLeader(ctx, f, wirepb.ClusterClient.Add, request,
+	return answer, onLeader(ctx, f, wirepb.Cluster_Add_FullMethodName, request.Name, wirepb.ClusterClient.Add, request,
 		func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, request.Name) })
 }
 
 func (f *ClusterFace) Remove(ctx context.Context, request *wirepb.RemoveRequest) (*wirepb.RemoveResponse, error) {
 	answer := &wirepb.RemoveResponse{Message: fmt.Sprintf("node %s is removed; its data directory is of no more use", request.Id)}
-	return answer, onLeader(ctx, f, wirepb.ClusterClient.Remove, request,
+	return answer, onLeader(ctx, f, wirepb.Cluster_Remove_FullMethodName, request.Id, wirepb.ClusterClient.Remove, request,
 		func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, request.Id) })
 }
 
 func (f *ClusterFace) Promote(ctx context.Context, request *wirepb.PromoteRequest) (*wirepb.PromoteResponse, error) {
 	answer := &wirepb.PromoteResponse{Message: fmt.Sprintf("node %s has a vote", request.Id)}
-	return answer, onLeader(ctx, f, wirepb.ClusterClient.Promote, request,
+	return answer, onLeader(ctx, f, wirepb.Cluster_Promote_FullMethodName, request.Id, wirepb.ClusterClient.Promote, request,
 		func(ctx context.Context, n *node.Node) error { return n.Promote(ctx, request.Id) })
 }
 
 func (f *ClusterFace) Demote(ctx context.Context, request *wirepb.DemoteRequest) (*wirepb.DemoteResponse, error) {
 	answer := &wirepb.DemoteResponse{Message: fmt.Sprintf("node %s has no vote any more; it still follows", request.Id)}
-	return answer, onLeader(ctx, f, wirepb.ClusterClient.Demote, request,
+	return answer, onLeader(ctx, f, wirepb.Cluster_Demote_FullMethodName, request.Id, wirepb.ClusterClient.Demote, request,
 		func(ctx context.Context, n *node.Node) error { return n.Demote(ctx, request.Id) })
 }
 
@@ -197,6 +201,7 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 	if err != nil {
 		return nil, err
 	}
+	f.logAct(actor, wirepb.Cluster_StepDown_FullMethodName, request.To)
 	var answer *wirepb.StepDownResponse
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()

@@ -37,7 +37,10 @@ func (e *Enlistment) Handler() *Handler { return &Handler{member: e.member, enli
 func (f *Handler) CheckCaller(ctx context.Context) (*node.Node, error) {
 	n := f.member.Node.Load()
 	if n == nil {
-		return nil, status.Error(codes.Unavailable, "this node does not belong to a cluster yet")
+		if f.enlist.ClusterID() == "" && f.enlist.checkAddressee(ctx) != nil { // it often has the name of the node that is meant
+			return nil, status.Error(codes.Unavailable, "a node with an empty data directory answers at its address")
+		}
+		return nil, status.Error(codes.Unavailable, f.member.NoMember().Message)
 	}
 	err := checkPeer(ctx, f.enlist.ClusterID(), func(id string) bool {
 		return id != f.member.Self.Id && f.member.NodeByID(id) != nil // a node never asks itself
