@@ -190,7 +190,7 @@ func TestCloseEndsADialThatHangs(t *testing.T) {
 	a, b := layer(t, "a", "c"), layer(t, "b", "c")
 	a.book.learn(&boardpb.Node{Id: "b", Name: "b", RaftAddr: b.listener.Addr().String()})
 	a.dial = func(ctx context.Context, _ string) (net.Conn, error) {
-		go a.Close()
+		go func() { _ = a.Close() }()
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
