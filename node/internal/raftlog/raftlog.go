@@ -16,6 +16,8 @@ import (
 const (
 	repeatAfter = time.Minute
 	maxLines    = 256 // distinct lines that are remembered; more of them may repeat early
+	// outageAfter is how long a member must have been silent. A call that began before its return may fail after it.
+	outageAfter = time.Second
 )
 
 // Logger filters Info, Warn and Error. Loggers that are derived from it do not filter.
@@ -25,6 +27,7 @@ type Logger struct {
 
 	mu     sync.Mutex
 	logged map[string]time.Time // when each line was last logged
+	heard  map[string]time.Time // when each member last answered, by its id
 	silent map[string]outage    // by the member's id
 }
 
@@ -35,7 +38,7 @@ func New(to hclog.Logger, nameOf func(id string) string) *Logger {
 	if nameOf == nil {
 		nameOf = func(id string) string { return id }
 	}
-	return &Logger{Logger: to, nameOf: nameOf, logged: map[string]time.Time{}, silent: map[string]outage{}}
+	return &Logger{Logger: to, nameOf: nameOf, logged: map[string]time.Time{}, heard: map[string]time.Time{}, silent: map[string]outage{}}
 }
 
 func (l *Logger) Info(msg string, args ...any)  { l.filter(hclog.Info, msg, args) }
@@ -97,7 +100,7 @@ func (l *Logger) failed(id string, err error) {
 	if !known {
 		o.began = time.Now()
 	}
-	due := time.Since(o.logged) >= repeatAfter
+	due := time.Since(o.logged) >= repeatAfter && time.Since(l.heard[id]) >= outageAfter
 	if due {
 		l.silent[id] = outage{began: o.began, logged: time.Now()}
 	}
@@ -120,6 +123,7 @@ func (l *Logger) Answered(id string) {
 	l.mu.Lock()
 	_, was := l.silent[id]
 	delete(l.silent, id)
+	l.heard[id] = time.Now()
 	l.mu.Unlock()
 	if was {
 		l.Logger.Info("a member answers again", "node", l.nameOf(id), "id", id)
