@@ -19,6 +19,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/nextstep"
+	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -103,7 +104,7 @@ func (a *app) loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, e
 	}
 	defer func() { _ = f.Close() }()
 	loader := state.NewLoader()
-	header, err := fsm.ReadSnapshot(bufio.NewReader(f), loader.Load)
+	header, err := fsm.ReadSnapshot(node.BehindSeal(bufio.NewReader(f)), loader.Load)
 	if err != nil {
 		return nil, nil, noSnapshot(path, err)
 	}
