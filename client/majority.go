@@ -6,7 +6,7 @@ import "slices"
 // One node's word is not enough for that, because it may be the one that is cut off.
 type majoritySearch struct {
 	advice  *Error      // of a node that reaches no majority
-	useless []*endpoint // they gave that advice, or could not be reached
+	useless []*endpoint // they gave that advice, are no members, or could not be reached
 }
 
 // note records a failed try. err is nil if the endpoint was silent.
@@ -14,6 +14,7 @@ func (m *majoritySearch) note(ep *endpoint, err *Error) {
 	switch {
 	case err != nil && err.Result.GetField() == "majority":
 		m.advice = err
+	case err != nil && err.Result.GetField() == "cluster": // it belongs to none
 	case ep.connected(): // this node still hopes for a leader
 		m.advice = nil
 		m.useless = slices.DeleteFunc(m.useless, func(other *endpoint) bool { return other == ep })

@@ -121,6 +121,23 @@ func TestWithoutAMajorityAnOperatorIsAdvisedAtOnce(t *testing.T) {
 	}
 }
 
+func TestEmptyNodesInThePlaceOfTheMajorityDoNotHideTheAdvice(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		g := guardedCluster(t)
+		g.Kill(1, 2)
+		time.Sleep(5 * time.Second) // the survivor stops leading, so it admits nobody
+		for i := 1; i <= 2; i++ {
+			g.Wipe(i)
+			g.Restart(i)
+		}
+		began := time.Now()
+		_, err := g.operator.Cluster().Remove(t.Context(), "n2")
+		if e, ok := errors.AsType[*client.Error](err); !ok || !strings.Contains(e.Result.Hint, "`raftboard recover") || time.Since(began) > 5*time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestAnOperatorGetsPastANodeThatIsCutOffFromTheMajority(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		g := guardedCluster(t)

@@ -96,8 +96,8 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 		if r == nil || !refusal.WasNotDone(r) || r.Field == fieldMajority {
 			return err
 		}
-		// Only the node that was asked first can follow the leadership, so it does the retrying.
-		if auth.PassedOn(ctx) || concurrent.Sleep(ctx, service.WaitForLeader) != nil {
+		// Only the member that was asked first can follow the leadership, so it does the retrying.
+		if auth.PassedOn(ctx) || f.Member.Node.Load() == nil || concurrent.Sleep(ctx, service.WaitForLeader) != nil {
 			return err
 		}
 	}

@@ -91,7 +91,9 @@ func (m *Local) NoMember() *boardpb.Result {
 	if waits := m.Waiting(); waits != "" {
 		message += ": " + waits
 	}
-	return refusal.NotDone(message, "wait until it has joined, or ask another node")
+	r := refusal.NotDone(message, "wait until it has joined, or ask another node")
+	r.Field = "cluster" // tells the client that this node cannot be a part of a majority
+	return r
 }
 
 // Ready answers nil when this node may be given calls: it knows a leader and lags little.
