@@ -52,17 +52,11 @@
 // # Where the time goes
 //
 // On one machine with two cores the processors are what limits, not the disk. An entry costs three nodes
-// 1.5 ms of their time whatever is in it: one sync, two messages and some wakings on each. A set costs
-// them 0.08 ms more. So what helps most is that many commands share an entry (groupCommit).
+// about as much as twenty commands, whatever is in it: one sync, two messages and some wakings on each.
+// So what helps most is that many commands share an entry (groupCommit).
 //
-// Of what a set costs, the leader has two fifths: 40 % of that applies entries, 20 % takes and answers
-// calls. Of a follower's part applying is three quarters. There memory is what costs: the same set takes
-// 10 µs with a thousand keys and 18 µs with a hundred thousand, and a third of it allocates, which is as
-// often as not the first touch of a page. So no Result, of 700 bytes, is made where nobody waits for it.
-// What would help further is smaller records than protobuf's messages (an Entry has 272 bytes beside its
-// value), and on the leader passing on the bytes of a command as they came. Tried without a gain: a higher
-// GOGC, a profile for the compiler, and the same waiting for reads. `go test ./fsm -bench Step` and
-// `raftboard bench` with /debug/pprof/profile of --admin-addr show it.
+// Applying is the largest part of the rest, and most of it waits for memory that is not in the cache. So
+// no Result, of 700 bytes, is made where nobody waits for it. docs/performance.md has the shares.
 //
 // # The data directory
 //
