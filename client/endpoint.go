@@ -67,7 +67,8 @@ type endpoint struct {
 
 // receiveWindow is how many unread bytes the client takes on a stream or connection. It is fixed, because gRPC
 // otherwise measures the link with a ping after almost every message, which doubles the packets of a call.
-const receiveWindow = 1 << 20
+// A larger one would make each watch that nobody reads hold more memory.
+const receiveWindow = 512 << 10
 
 func newEndpoint(c *Client, addr string) (*endpoint, error) {
 	e := &endpoint{c: c, addr: addr, joining: newTurn()}
