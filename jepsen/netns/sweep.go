@@ -33,7 +33,7 @@ func Sweep() error {
 	for _, at := range mounts {
 		v := &volume{at: at, mounted: true}
 		if failed := v.unmount(true); !errors.Is(failed, syscall.EINVAL) { // EINVAL: another was faster
-			err = errors.Join(err, failed)
+			err = errors.Join(err, unless(at, failed))
 		}
 	}
 	for _, e := range entries {
