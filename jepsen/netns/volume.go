@@ -117,7 +117,7 @@ func (v *volume) unmount(dead bool) error {
 			v.mounted = false
 			return nil
 		}
-		if time.Since(began) > 2*busyPatience {
+		if gone := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOENT); gone || time.Since(began) > 2*busyPatience {
 			return fmt.Errorf("unmount %s: %w", v.at, err)
 		}
 	}
