@@ -42,7 +42,7 @@ func refusals(h *history.History, n map[State]int) {
 //	F5  bookmarks are true, and never fall     F11  who is cut off hears why and where to go on
 //	F6  no rev is split                        F12  revs are equal on all nodes, also in a snapshot
 //
-// L3: a lease is said to expire exactly when its window ended.
+// L3: a lease is said to expire when its window ended, or as much later as other deadlines explain.
 //
 // What A leaves in a feed is known of every accepted command; of notes and of what time does
 // only what was told is known, so all streams are held against all that any of them was told.
@@ -83,8 +83,8 @@ func (p spot) before(q spot) bool { return p.rev < q.rev || p.rev == q.rev && p.
 type expected struct {
 	byRev   map[uint64][]*history.Applied
 	must    []must // in the order of revs
-	expired map[leaseName]int64
-	parked  map[leaseName]int64
+	expired map[leaseName]*Window
+	parked  map[leaseName]*Window
 	last    uint64 // the last rev that a command of the board names
 	order   *Order
 	board   string
@@ -116,7 +116,7 @@ func (n leaseName) compare(m leaseName) int {
 }
 
 func newExpected(board string, a *Order, windows []*Window) *expected {
-	x := &expected{byRev: map[uint64][]*history.Applied{}, expired: map[leaseName]int64{}, parked: map[leaseName]int64{}, order: a, board: board,
+	x := &expected{byRev: map[uint64][]*history.Applied{}, expired: map[leaseName]*Window{}, parked: map[leaseName]*Window{}, order: a, board: board,
 		told: map[spot]*boardpb.Event{}}
 	for i := range a.Records {
 		r := &a.Records[i]
@@ -139,10 +139,10 @@ func newExpected(board string, a *Order, windows []*Window) *expected {
 	}
 	for _, w := range windows {
 		if w.Board == board && w.Cause == causeExpired {
-			x.expired[leaseName{w.Key, w.Generation}] = w.To
+			x.expired[leaseName{w.Key, w.Generation}] = w
 		}
 		if w.Board == board && w.Parked {
-			x.parked[leaseName{w.Key, w.Generation}] = w.To
+			x.parked[leaseName{w.Key, w.Generation}] = w
 		}
 	}
 	return x

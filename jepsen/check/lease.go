@@ -31,6 +31,7 @@ type Window struct {
 	Due         int64         // when it was to end at the latest, by what was known when it did (SPEC F-4)
 
 	granted, ended place     // in A
+	recordedBy     int64     // the latest board time that the event of its end may have
 	spared         []spell   // in which it must live on because there had been an election
 	renewals       []renewal // the grant first
 
@@ -66,6 +67,7 @@ type account struct {
 	live       map[slot]*Window
 	top        map[slot]uint64 // the highest generation a key ever had
 	loops      map[string]*loopState
+	overdue    []overdue
 	trials     trials
 	windows    []*Window
 	found      []Finding
@@ -113,6 +115,9 @@ func (acc *account) apply(a *history.Applied) {
 		}
 		return
 	}
+	if a.Position == 0 {
+		acc.countEntry()
+	}
 	acc.expire()
 	if a.OK() {
 		acc.done(c, c.Op, r)
@@ -141,12 +146,13 @@ func (acc *account) until(w *Window) int64 {
 	return max(w.own, l.renewedT+w.duration)
 }
 
-// expire ends what is due. The state machine ends what a command names and up to 256 others;
-// runs of the harness have fewer leases than that.
+// expire ends what is due.
 func (acc *account) expire() {
+	deadlines := len(acc.loops) + len(acc.live)
 	for s, w := range acc.live {
 		if acc.t >= acc.due(acc.until(w)) {
 			acc.end(s, causeExpired)
+			acc.allowLateRecord(w, deadlines)
 		} else if acc.t >= acc.until(w) {
 			w.Graced = true
 		}
@@ -155,7 +161,7 @@ func (acc *account) expire() {
 
 func (acc *account) end(s slot, cause string) {
 	if w := acc.live[s]; w != nil {
-		w.To, w.Ended, w.Cause = acc.t, acc.at.At, cause
+		w.To, w.recordedBy, w.Ended, w.Cause = acc.t, acc.t, acc.at.At, cause
 		w.Due, w.ended = acc.due(acc.until(w)), placeOf(acc.at)
 		delete(acc.live, s)
 		acc.gaveBack(s, w)

@@ -243,7 +243,7 @@ func (x *expected) endings(s *stream) []Finding {
 		x.toldOnce(s, boardpb.Kind_KIND_PARK, "Q7", "was parked", x.parked)...)
 }
 
-func (x *expected) toldOnce(s *stream, kind boardpb.Kind, checker, what string, want map[leaseName]int64) (found []Finding) {
+func (x *expected) toldOnce(s *stream, kind boardpb.Kind, checker, what string, want map[leaseName]*Window) (found []Finding) {
 	gone := map[leaseName]bool{}
 	for _, p := range x.between(s.first.rev, s.last.rev) {
 		e := s.events[p]
@@ -251,13 +251,13 @@ func (x *expected) toldOnce(s *stream, kind boardpb.Kind, checker, what string, 
 			continue
 		}
 		name := leaseName{e.Key, e.Generation}
-		switch t, ended := want[name]; {
+		switch w, ended := want[name]; {
 		case gone[name]:
 			found = append(found, violation(checker, "watcher %s was told twice that generation %d of %s %s", s.watcher, e.Generation, e.Key, what))
 		case !ended:
 			found = append(found, violation(checker, "watcher %s was told that generation %d of %s %s at %d, and it did not", s.watcher, e.Generation, e.Key, what, e.TMs))
-		case t != e.TMs:
-			found = append(found, violation(checker, "watcher %s was told that generation %d of %s %s at %d; its window ended at %d", s.watcher, e.Generation, e.Key, what, e.TMs, t))
+		case e.TMs < w.To || e.TMs > w.recordedBy:
+			found = append(found, violation(checker, "watcher %s was told that generation %d of %s %s at %d; its window ended at %d", s.watcher, e.Generation, e.Key, what, e.TMs, w.To))
 		default:
 			gone[name] = true
 		}
