@@ -42,7 +42,7 @@ type DeltaQuery struct {
 
 // DeltaOf proposes a delta and changes nothing: until its token is committed, it is the same again,
 // and longer (SPEC TR-24 to TR-28). It answers not_initialized for a conversation that was not
-// projected yet, and watermark_regression.
+// projected yet, not_found for a thread that the desk does not have, and watermark_regression.
 func DeltaOf(b *state.Board, q DeltaQuery) (Delta, *boardpb.Result) {
 	if r := board.CheckDesk(q.Desk); r != nil {
 		return Delta{}, r
@@ -54,6 +54,9 @@ func DeltaOf(b *state.Board, q DeltaQuery) (Delta, *boardpb.Result) {
 	all, newest := b.Watermarks(q.Participant), b.LastMessage()
 	mark := watermarkOf(all, desk, q.Thread)
 	if mark == nil {
+		if q.Thread > 0 && b.Message(q.Thread).GetMessage().GetDesk() != desk {
+			return Delta{}, board.Explain(board.MissingMessage(b, q.Thread))
+		}
 		if len(all) > 0 && !slices.ContainsFunc(all, func(w *boardpb.Watermark) bool { return w.Desk == desk }) {
 			return Delta{Why: ConversationChanged}, nil
 		}
