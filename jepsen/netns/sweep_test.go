@@ -71,7 +71,9 @@ func TestWhatAKilledHarnessLeavesIsSweptAndItsProcessesDieWithIt(t *testing.T) {
 	}
 	do(t, harness.Process.Kill())
 	<-ended
-	do(t, netns.Sweep())
+	other := make(chan error) // every run sweeps when it starts, so two sweeps may meet
+	go func() { other <- netns.Sweep() }()
+	do(t, errors.Join(netns.Sweep(), <-other))
 	if left := leftBy(pid); left != nil {
 		t.Errorf("after the sweep there is still %v", left)
 	}
