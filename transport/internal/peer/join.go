@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -420,53 +419,6 @@ func (e *Enlistment) seenNames() []string {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// targets resolves --join: host:port as it is, dns:///name:port to all its addresses.
-func (e *Enlistment) targets(ctx context.Context) []string {
-	var addrs []string
-	named := map[string]string{}
-	for _, j := range e.cfg.Join {
-		name, dns := strings.CutPrefix(j, "dns:///")
-		if !dns {
-			addrs = append(addrs, j)
-			continue
-		}
-		found, err := resolve(ctx, name)
-		if err != nil {
-			e.logger.Debug("a name in --join does not resolve", "name", name, "error", err)
-		}
-		if host, _, err := net.SplitHostPort(name); err == nil { // else they are names themselves
-			for _, addr := range found {
-				named[addr] = host
-			}
-		}
-		addrs = append(addrs, found...)
-	}
-	e.mu.Lock()
-	e.named = named
-	e.mu.Unlock()
-	return addrs[:min(len(addrs), maxJoinTargets)]
-}
-
-// resolve looks up name:port, or, without a port, the SRV records of the name.
-func resolve(ctx context.Context, name string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
-	defer cancel()
-	var addrs []string
-	host, port, err := net.SplitHostPort(name)
-	if err != nil {
-		_, records, err := net.DefaultResolver.LookupSRV(ctx, "", "", name)
-		for _, r := range records {
-			addrs = append(addrs, net.JoinHostPort(strings.TrimSuffix(r.Target, "."), fmt.Sprint(r.Port)))
-		}
-		return addrs, err
-	}
-	ips, err := net.DefaultResolver.LookupHost(ctx, host)
-	for _, ip := range ips {
-		addrs = append(addrs, net.JoinHostPort(ip, port))
-	}
-	return addrs, err
 }
 
 // peer answers a client for an address; connections are kept until close.
