@@ -1,6 +1,10 @@
 package client
 
-import "slices"
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
 
 // majoritySearch ends the retries of an operator's call when the cluster has lost its majority.
 // One node's word is not enough for that, because it may be the one that is cut off.
@@ -12,9 +16,9 @@ type majoritySearch struct {
 // note records a failed try. err is nil if the endpoint was silent.
 func (m *majoritySearch) note(ep *endpoint, err *Error) {
 	switch {
-	case err != nil && err.Result.GetField() == "majority":
+	case err != nil && err.Result.GetField() == boardpb.FieldMajority:
 		m.advice = err
-	case err != nil && err.Result.GetField() == "cluster": // it belongs to none
+	case err != nil && err.Result.GetField() == boardpb.FieldNoCluster:
 	case ep.connected(): // this node still hopes for a leader
 		m.advice = nil
 		m.useless = slices.DeleteFunc(m.useless, func(other *endpoint) bool { return other == ep })

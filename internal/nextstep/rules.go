@@ -211,7 +211,7 @@ var rules = []rule{
 
 	// The cluster.
 	{after: "unavailable", when: field("tls"), step: "ask_operator", tool: askUser},
-	{after: "unavailable", when: field("majority"), step: "ask_operator", tool: askUser},
+	{after: "unavailable", when: field(boardpb.FieldMajority), step: "ask_operator", tool: askUser},
 	{when: func(r refusal) bool { return r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN }, step: "check_outcome",
 		shell: "it may have been done: look before you repeat it; raftboard status shows how the cluster is",
 		http:  "a write may have been applied: repeat it on any node with the same Idempotency-Key; if it had none, read before you repeat it",

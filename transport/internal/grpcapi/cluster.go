@@ -93,7 +93,7 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 	for {
 		err := f.once(ctx, actor, here, there)
 		r := refusal.ResultFromError(err)
-		if r == nil || !refusal.WasNotDone(r) || r.Field == fieldMajority {
+		if r == nil || !refusal.WasNotDone(r) || r.Field == boardpb.FieldMajority {
 			return err
 		}
 		// Only the member that was asked first can follow the leadership, so it does the retrying.
@@ -107,9 +107,6 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 func (f *ClusterFace) logAct(actor *boardpb.Actor, act, target string) {
 	f.Logger.Info("an operator acts on the cluster", "act", act, "node", refusal.Clip(target, 64), "by", actor.Principal, "acting_for", actor.ActingFor)
 }
-
-// fieldMajority marks the refusal of majorityLost, so that the client stops retrying at this node.
-const fieldMajority = "majority"
 
 // majorityLost answers, when so few voters answer that there can be no leader, which ones have
 // to come back and how; nil when enough do. It takes statusTimeout at most.
@@ -128,7 +125,7 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 		fmt.Sprintf("%d of the %d voters answer, and this needs %d: nothing was changed", reachable, len(voters), need),
 		fmt.Sprintf("run `raftboard serve` again for %d of these, each on its own data directory: %s; then repeat this. "+
 			"If they are gone for good, see `raftboard recover --help`", need-reachable, strings.Join(missing, ", ")))
-	lost.Field = fieldMajority
+	lost.Field = boardpb.FieldMajority
 	return lost
 }
 

@@ -92,7 +92,7 @@ func (m *Local) NoMember() *boardpb.Result {
 		message += ": " + waits
 	}
 	r := refusal.NotDone(message, "wait until it has joined, or ask another node")
-	r.Field = "cluster" // tells the client that this node cannot be a part of a majority
+	r.Field = boardpb.FieldNoCluster
 	return r
 }
 
