@@ -28,6 +28,12 @@ for name in preact htm $(go version -m .local/bin/raftboard | awk '$1 == "dep" {
   grep -q "^======== .*$name" raftboard_*/THIRD-PARTY-NOTICES.txt
 done
 
+find raftboard_*/ -name '*.md' | while read -r page; do
+  for link in $(grep -oP '\]\(\K[\w./-]+(?=[)#])' "$page" || true); do
+    test -e "${page%/*}/$link" || { echo "$page links to $link, which the package lacks" >&2 && exit 1; }
+  done
+done
+
 if [ "$(id -u)" != 0 ]; then
   echo '*** SKIPPED: installing the .deb needs root ***'
   exit
