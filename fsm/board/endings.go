@@ -102,10 +102,13 @@ func countAlive(x *state.Txn, id string) {
 
 // describeLostLease adds to a refused generation how and when it ended, and what became of the item.
 func describeLostLease(x *state.Txn, r *boardpb.Result) {
-	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || r.YourGeneration == 0 || !x.AtLevel(state.Level2) {
+	if !isFence(r.Code) || r.Code == boardpb.Code_CODE_NOT_HOLDER || !x.AtLevel(state.Level2) {
 		return
 	}
 	l := x.Lease(r.Key)
+	if r.YourGeneration == 0 && !l.Status().Unclaimable() {
+		return // the caller lost nothing, and may claim it or wait for its holder
+	}
 	if l.GetGeneration() == r.Generation { // a repeated answer may speak of an earlier holder
 		r.Status = l.Status()
 	}

@@ -105,7 +105,8 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_DONE, Key: key, Holder: l.Owner, Generation: l.Generation, ResultRef: l.ResultRef}
 	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
-		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldParked, Reason: l.Reason}
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldParked, Reason: l.Reason,
+			Attempts: parkedAfter(x, l)}
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
 			Got: uint64(l.Unmet), Missing: unmetNeeds(x, l, namedInText)}
@@ -116,6 +117,15 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 		}
 	}
 	return nil
+}
+
+// parkedAfter is the attempt after which an item was parked. It is 0 at feature level 1, where only
+// the limit on attempts parks an item.
+func parkedAfter(x *state.Txn, l *boardpb.Lease) uint32 {
+	if l.GetState() != parked || !x.AtLevel(state.Level2) {
+		return 0
+	}
+	return l.Attempts
 }
 
 // take grants a key that nothing is in the way of: a live lease of the caller is renewed,

@@ -109,8 +109,11 @@ func recallOutcome(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		r.RetryAfterMs, r.ExpiresTMs, r.ExpiresInMs = max(0, k.ExpiresTMs-x.T()), 0, 0
 		r.Reason = x.Lease(r.Key).GetReason()
-		if r.Field == fieldBlocked {
+		switch r.Field {
+		case fieldBlocked:
 			r.Missing = unmetNeeds(x, x.Lease(r.Key), namedInText)
+		case fieldParked:
+			r.Attempts = parkedAfter(x, x.Lease(r.Key))
 		}
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
 		r.Next, r.Limit, r.Holder = r.Limit, 0, k.Who

@@ -65,8 +65,11 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 			return explainMissing(r)
 		}
 		if r.Field == fieldParked {
-			return fmt.Sprintf("%s is parked: it was tried as often as its namespace allows", r.Key),
-				"take other work; an orchestrator, supervisor or operator may unpark it"
+			message = fmt.Sprintf("%s is parked: it was tried as often as its namespace allows", r.Key)
+			if r.Attempts > 0 { // its worker may have parked it earlier than that
+				message = fmt.Sprintf("%s is parked after attempt %d", r.Key, r.Attempts)
+			}
+			return message, "take other work; an orchestrator, supervisor or operator may unpark it"
 		}
 		return fmt.Sprintf("%s may be claimed again in %s", r.Key, span(r.RetryAfterMs)), "take other work, or try again then"
 	case boardpb.Outcome_OUTCOME_PENDING:

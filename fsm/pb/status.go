@@ -27,6 +27,11 @@ func (l *Lease) Status() ItemStatus {
 	return ItemStatus_ITEM_STATUS_UNSPECIFIED
 }
 
+// Unclaimable tells whether an item stays out of the queue until somebody acts.
+func (s ItemStatus) Unclaimable() bool {
+	return s == ItemStatus_ITEM_STATUS_DONE || s == ItemStatus_ITEM_STATUS_PARKED || s == ItemStatus_ITEM_STATUS_BLOCKED
+}
+
 // Word is the status of an item as answers write it: "blocked".
 func (s ItemStatus) Word() string {
 	if s == ItemStatus_ITEM_STATUS_UNSPECIFIED {
