@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc/connectivity"
+
+	boardpb "raftboard/fsm/pb"
 )
 
 // headStart is how long the chosen endpoint connects alone before the others are tried beside it.
@@ -137,5 +139,40 @@ func (e *endpoint) reportFailure(kind failureKind, cause error) {
 func (e *endpoint) reportAnswer() {
 	if e.reported.CompareAndSwap(reportedSilent, reportedUp) {
 		e.c.state(StateConnected, e.addr, nil)
+	}
+}
+
+// connected picks an endpoint and waits until its connection stands, going on to others
+// until ctx ends. The caller uses it and then calls exit.
+func (c *Client) connected(ctx context.Context, want place) (*endpoint, error) {
+	for n := 0; ; n++ {
+		if err := c.mayTry(ctx); err != nil {
+			return nil, c.routes.unheard(boardpb.Proposed_PROPOSED_NO, err, "no node could be reached")
+		}
+		ep, healthy := c.routes.pick(want)
+		if !healthy {
+			if err := c.rest(ctx, backoff(n, 50*time.Millisecond, time.Second)); err != nil {
+				continue
+			}
+		}
+		ep, err := c.routes.firstReachable(ctx, ep, connectTimeout)
+		if err != nil {
+			continue
+		}
+		if ep.enter() != nil {
+			continue // another was picked meanwhile
+		}
+		err = ep.connect(ctx)
+		if err == nil {
+			return ep, nil
+		}
+		ep.exit()
+		kind := failedSoon
+		if errors.Is(err, errConnect) {
+			kind = failedSilent
+		}
+		if ctx.Err() == nil {
+			c.routes.failed(ep, kind, err, nil)
+		}
 	}
 }

@@ -53,8 +53,9 @@ func DeltaOf(b *state.Board, q DeltaQuery) (Delta, *boardpb.Result) {
 	desk := state.DeskOf(q.Desk)
 	all, newest := b.Watermarks(q.Participant), b.LastMessage()
 	mark := watermarkOf(all, desk, q.Thread)
+	threadMissing := q.Thread > 0 && b.Message(q.Thread).GetMessage().GetDesk() != desk
 	if mark == nil {
-		if q.Thread > 0 && b.Message(q.Thread).GetMessage().GetDesk() != desk {
+		if threadMissing {
 			return Delta{}, board.Explain(board.MissingMessage(b, q.Thread))
 		}
 		if len(all) > 0 && !slices.ContainsFunc(all, func(w *boardpb.Watermark) bool { return w.Desk == desk }) {
@@ -62,7 +63,7 @@ func DeltaOf(b *state.Board, q DeltaQuery) (Delta, *boardpb.Result) {
 		}
 		return Delta{}, board.Explain(notInitialized(desk, q.Thread))
 	}
-	if mark.Sequence > newest || q.Thread > 0 && b.Message(q.Thread).GetMessage().GetDesk() != desk {
+	if mark.Sequence > newest || threadMissing {
 		return Delta{Why: WatermarkUnavailable}, nil
 	}
 	to, exclusive := upTo(q.Before, newest)

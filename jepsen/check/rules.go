@@ -41,7 +41,7 @@ func boardRules() []Rule {
 		{"T2", "one order of all transactions, in real time, explains every read"},
 		{"L1", "the generations of a key rise for ever"},
 		{"L2", "only the live generation writes, and nothing goes back to an older one"},
-		{"L3", "no grant while another's lease lasts, and an expiry is told in the first entry that has room for it"},
+		{"L3", "no grant while another's lease lasts, and an expiry is told when it happened, or at most one entry later for every 256 loops and leases"},
 		{"L4", "board time never falls"},
 		{"L5", "no lease ends before its time, counted from its last renewal"},
 		{"L6", "a lease that nobody renews ends"},

@@ -321,7 +321,7 @@ func (a *app) reopenCommand() *cobra.Command {
 
 func (a *app) unparkCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Make a parked item claimable again, with all its attempts (orchestrator, supervisor, operator)",
-		Long: "An item is parked when its worker parks it, or when it has used up the max_attempts of its namespace.\n" +
+		Long: "An item is parked when it has used up the max_attempts of its namespace.\n" +
 			"`fail --park` and `work` park items too. `raftboard claims --parked` lists the parked ones with their reasons.",
 		Examples: [2]string{`raftboard unpark claims/build`, `raftboard unpark claims/review-api --as orchestrator`},
 		Args:     cobra.ExactArgs(1),
