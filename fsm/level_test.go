@@ -21,7 +21,20 @@ func TestLevel1TakesOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
 		}
 	})
 	if level1 != released {
-		t.Errorf("level 1 takes %d fields, and was released with %d: name each new field in usesLevel2 of its descriptor", level1, released)
+		t.Errorf("level 1 takes %d fields, and was released with %d: name each new field in usesLevel3 of its descriptor", level1, released)
+	}
+}
+
+func TestLevel2TakesOnlyTheCommandFieldsThatWereReleased(t *testing.T) {
+	const released = 627
+	c, level2 := new(boardpb.Command), 0
+	setEachField(c.ProtoReflect(), nil, func() {
+		if RequiredLevel(c) <= 2 {
+			level2++
+		}
+	})
+	if level2 != released {
+		t.Errorf("level 2 takes %d fields, and was released with %d: name each new field in usesLevel3 of its descriptor", level2, released)
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 // replays as it ran.
 const Level2 = 2
 
+// Level3 is the newest feature level. Levels 1 and 2 are released, so their rules never change.
+const Level3 = 3
+
 // AtLevel tells whether the rules of a feature level apply.
 func (s *State) AtLevel(level uint32) bool { return s.cluster.Level >= level }
 
@@ -55,24 +58,37 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 	return false
 }
 
+// isLevel3Field lists the fields of stored records that feature level 2 does not have.
+func isLevel3Field(d protoreflect.FieldDescriptor) bool {
+	first, extended := firstLevel3Field[d.ContainingMessage().Name()]
+	return extended && d.Number() >= first
+}
+
+// constant: for each stored message that feature level 3 extends, the number of the first field that it adds.
+var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{}
+
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
-	if hasLevel2Field(r.ProtoReflect()) {
+	switch {
+	case hasField(r.ProtoReflect(), isLevel3Field):
+		return Level3
+	case hasField(r.ProtoReflect(), isLevel2Field):
 		return Level2
 	}
 	return 1
 }
 
-func hasLevel2Field(m protoreflect.Message) (found bool) {
+// hasField tells whether a message sets a field, at any depth, that is accepts.
+func hasField(m protoreflect.Message, is func(protoreflect.FieldDescriptor) bool) (found bool) {
 	m.Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch found = isLevel2Field(d); {
+		switch found = is(d); {
 		case found, d.Message() == nil:
 		case d.IsList():
 			for i := 0; i < v.List().Len() && !found; i++ {
-				found = hasLevel2Field(v.List().Get(i).Message())
+				found = hasField(v.List().Get(i).Message(), is)
 			}
 		default:
-			found = hasLevel2Field(v.Message())
+			found = hasField(v.Message(), is)
 		}
 		return !found
 	})

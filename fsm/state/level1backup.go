@@ -85,7 +85,7 @@ func level2Feature(r *boardpb.SnapshotRecord) string {
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Head:
 		for _, ns := range v.Head.GetSettings().GetNamespaces() {
-			if hasLevel2Field(ns.ProtoReflect()) {
+			if hasField(ns.ProtoReflect(), isLevel2Field) {
 				return fmt.Sprintf("retention settings (%s)", ns.Pattern)
 			}
 		}

@@ -11,12 +11,26 @@ import (
 // An import with a field that isLevel2Field misses is accepted by new nodes and refused by old ones.
 func TestLevel1StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 	const released = 506
+	got := countStoredFields(func(d protoreflect.FieldDescriptor) bool { return isLevel2Field(d) || isLevel3Field(d) })
+	if got != released {
+		t.Errorf("level 1 has %d stored fields, and was released with %d: list each new field in firstLevel3Field", got, released)
+	}
+}
+
+func TestLevel2StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
+	const released = 918
+	if got := countStoredFields(isLevel3Field); got != released {
+		t.Errorf("level 2 has %d stored fields, and was released with %d: list each new field in firstLevel3Field", got, released)
+	}
+}
+
+func countStoredFields(skip func(protoreflect.FieldDescriptor) bool) int {
 	seen := map[protoreflect.FullName]bool{}
 	var visit func(protoreflect.MessageDescriptor)
 	visit = func(m protoreflect.MessageDescriptor) {
 		for i := range m.Fields().Len() {
 			d := m.Fields().Get(i)
-			if seen[d.FullName()] || isLevel2Field(d) {
+			if seen[d.FullName()] || skip(d) {
 				continue
 			}
 			if seen[d.FullName()] = true; d.Message() != nil {
@@ -25,7 +39,5 @@ func TestLevel1StoresOnlyTheFieldsThatWereReleased(t *testing.T) {
 		}
 	}
 	visit(new(boardpb.SnapshotRecord).ProtoReflect().Descriptor())
-	if len(seen) != released {
-		t.Errorf("level 1 has %d stored fields, and was released with %d: list each new field in isLevel2Field", len(seen), released)
-	}
+	return len(seen)
 }
