@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,16 +47,7 @@ func (l *Lease) Attempt() uint32 { return AttemptOf(l.claimed) }
 
 // AttemptOf is Lease.Attempt for a caller that has only the Result that granted one key.
 func AttemptOf(grant *boardpb.Result) uint32 {
-	n := uint32(1)
-	for _, p := range grant.GetPrevious() {
-		if p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED {
-			return min(n, grant.GetAttempts())
-		}
-		if p.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
-			n++
-		}
-	}
-	return grant.GetAttempts()
+	return cmp.Or(grant.GetAttempt(), boardpb.AttemptByHistory(grant.GetPrevious(), grant.GetAttempts()))
 }
 
 // Park fails the item and takes it out of the queue until an operator unparks it. The cluster must

@@ -66,9 +66,8 @@ func endIfOver(x *state.Txn, l *boardpb.Lease) bool {
 		}
 		l.PartialRefs = nil
 	}
-	if unconfirmed := l.LetGo && l.ExpiresTMs-l.AcquiredTMs < l.DurationMs; unconfirmed && x.AtLevel(state.Level2) {
-		l = state.CloneLease(l)
-		l.Attempts-- // nobody has tried the item
+	if isUnconfirmed(l) && x.AtLevel(state.Level2) {
+		l = refunded(x, l) // nobody has tried the item
 	}
 	next := endLease(x, l, free, boardpb.EndedBy_ENDED_BY_EXPIRED, "")
 	x.Counters().Expiries++

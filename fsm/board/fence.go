@@ -125,6 +125,9 @@ func renew(x *state.Txn, l *boardpb.Lease, extend *int64) *boardpb.Lease {
 // endLease ends a live lease: the item is free again unless state says otherwise, the
 // next claimant finds what this one left, and a holder who did not end it is told.
 func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boardpb.EndedBy, reason string) *boardpb.Lease {
+	if cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED && isUnconfirmed(l) && x.AtLevel(state.Level3) {
+		l = refunded(x, l) // nobody has tried the item
+	}
 	next := x.CloneLease(l)
 	next.State, next.EndedBy, next.Reason = to, cause, reason
 	switch {
@@ -135,7 +138,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 		x.Counters().Parks++
 	}
 	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
-	next.FreeTMs, next.LetGo = 0, false
+	next.FreeTMs, next.LetGo, next.MaxAttempts = 0, false, 0
 	next.Previous = append([]*boardpb.Previous{{
 		Owner: l.Owner, Loop: l.Loop, Generation: l.Generation, EndedBy: cause, Reason: reason,
 		PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted, EndedTMs: x.T(), EndedWallMs: x.Wall(),
@@ -156,14 +159,14 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	return next
 }
 
-// exhausted tells whether an item that is given back was granted as often as its namespace
+// exhausted tells whether an item that is given back was granted as often as its namespace or its claim
 // allows (SPEC LS-17). An operator's force_release and a takeover give nothing back.
 func exhausted(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
 	switch cause {
 	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_FAILED,
 		boardpb.EndedBy_ENDED_BY_RELEASED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
 		space := x.Space(l.Key)
-		return space != nil && space.MaxAttempts > 0 && l.Attempts >= space.MaxAttempts
+		return atClaimLimit(l) || space != nil && space.MaxAttempts > 0 && l.Attempts >= space.MaxAttempts
 	}
 	return false
 }

@@ -20,7 +20,8 @@ var (
 		reach: func(o *boardpb.Complete) Reach {
 			return Reach{Keys: withCited([]string{o.Key, cmp.Or(o.ResultsKey, o.Key)}, o)}
 		},
-		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete})
+		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete,
+		usesLevel3: func(o *boardpb.Complete) bool { return o.GetNext().GetMaxAttempts() != 0 }})
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
 		check: func(o *boardpb.Fail) *boardpb.Result {
 			if o.RetryAfterMs < 0 || o.RetryAfterMs > state.MaxLeaseMs {
@@ -133,7 +134,7 @@ func parkedAfter(x *state.Txn, l *boardpb.Lease) uint32 {
 func take(x *state.Txn, space *state.Space, key string, o *boardpb.Claim) *boardpb.Result {
 	l := x.Lease(key)
 	if l.GetState() != held {
-		return grant(x, space, key, l, o.DurationMs)
+		return limitAttempts(x, grant(x, space, key, l, o.DurationMs), o)
 	}
 	if callerOf(x).holds(l) {
 		next := renew(x, l, o.DurationMs)
@@ -141,11 +142,11 @@ func take(x *state.Txn, space *state.Space, key string, o *boardpb.Claim) *board
 		next.LetGo, next.GrantSeq = false, x.Command().Seq
 		r := granted(x, next)
 		r.Renewed = true
-		return r
+		return limitAttempts(x, r, o)
 	}
 	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_TAKEOVER, "")
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, l, l.Previous[0])
-	return grant(x, space, key, l, o.DurationMs)
+	return limitAttempts(x, grant(x, space, key, l, o.DurationMs), o)
 }
 
 // spare leaves the value, the needs and the past of a grant out of an answer that would not hold them.
@@ -203,6 +204,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 		x.Counters().Reclaims++
 		x.Use(key, func(u *boardpb.Usage) { u.Reclaims++ })
 	}
+	reopened := next.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED
 	next.State, next.Owner, next.Loop = held, me.principal, me.loop
 	next.Generation = x.NextGeneration(key, next.Generation)
 	next.AcquiredTMs, next.AcquiredWallMs, next.HeartbeatTMs = x.T(), x.Wall(), x.T()
@@ -215,6 +217,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 		next.ExpiresTMs, next.LetGo = x.T()+confirm, true
 	}
 	next.Attempts++
+	startAttempt(x, next, reopened)
 	next.Rev = x.Rev()
 	x.PutLease(next)
 	if !lock {
@@ -229,7 +232,7 @@ func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 	expires := EffectiveExpiry(l, x.Loop(l.Loop))
 	r := x.NewResult()
 	*r = boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, DurationMs: l.DurationMs,
-		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Previous: l.Previous}
+		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Attempt: attemptSinceReopening(l), Previous: l.Previous}
 	if k := x.Key(l.Key); k.Live() {
 		describeKey(r, k)
 		describeInputs(x, r, l)
@@ -283,8 +286,7 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 		return r
 	}
 	if o.Refund && l.Attempts > 0 {
-		l = x.CloneLease(l)
-		l.Attempts--
+		l = refunded(x, l)
 	}
 	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "")
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, l, l.Previous[0])

@@ -231,7 +231,7 @@ func recallClaim(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 func recallRenewal(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	recallDuration(x, k, r)
 	if l := x.Lease(r.Key); k.Outcome == boardpb.Outcome_OUTCOME_OK && l.GetGeneration() == r.Generation {
-		r.Attempts = l.GetAttempts()
+		r.Attempts, r.Attempt = l.GetAttempts(), attemptSinceReopening(l)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 var (
 	claimOp = newOp(operation[*boardpb.Claim]{role: writers, surface: leaseSurface, flags: needsLoop, keys: state.ClaimedKeys, recall: recallClaim, apply: Claim,
 		usesLevel2: func(o *boardpb.Claim) bool { return o.GetConfirmMs() != 0 },
+		usesLevel3: func(o *boardpb.Claim) bool { return o.GetMaxAttempts() != 0 },
 		reach:      func(o *boardpb.Claim) Reach { return Reach{Keys: state.ClaimedKeys(o)} },
 		key: func(o *boardpb.Claim) string {
 			if len(o.Keys) > 0 {
@@ -26,6 +27,7 @@ var (
 		}})
 	claimNextOp = newOp(operation[*boardpb.ClaimNext]{role: writers, surface: leaseSurface, flags: needsLoop, recall: recallClaim, apply: ClaimNext,
 		usesLevel2: func(o *boardpb.ClaimNext) bool { return o.GetConfirmMs() != 0 },
+		usesLevel3: func(o *boardpb.ClaimNext) bool { return o.GetMaxAttempts() != 0 },
 		reach:      func(o *boardpb.ClaimNext) Reach { return reachKeys(o.Pattern) },
 		checkWith: func(c *boardpb.Command, o *boardpb.ClaimNext) *boardpb.Result {
 			if _, why := state.ParsePattern(o.Pattern); why != "" {

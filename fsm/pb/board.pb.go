@@ -5223,6 +5223,7 @@ type Claim struct {
 	Keys          []string               `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`                                      // instead of key: all of them or none, 1 to 64; not in a txn
 	WaitMs        int64                  `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                   // how long to wait for the grant: 0 to 600,000; not in a txn
 	ConfirmMs     int64                  `protobuf:"varint,6,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"`          // with wait_ms: the grant ends after this time unless its holder claims the key again (feature level 2)
+	MaxAttempts   uint32                 `protobuf:"varint,7,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`    // park the item if this attempt is at least the n-th and ends unfinished; 0: no limit (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5299,13 +5300,21 @@ func (x *Claim) GetConfirmMs() int64 {
 	return 0
 }
 
+func (x *Claim) GetMaxAttempts() uint32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
 type ClaimNext struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	DurationMs    *int64                 `protobuf:"varint,2,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
-	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`                          // continue behind this queue position
-	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`          // how long to wait for an item: 0 to 600,000
-	ConfirmMs     int64                  `protobuf:"varint,5,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"` // as in Claim
+	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`                                // continue behind this queue position
+	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                // how long to wait for an item: 0 to 600,000
+	ConfirmMs     int64                  `protobuf:"varint,5,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"`       // as in Claim
+	MaxAttempts   uint32                 `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"` // as in Claim
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5371,6 +5380,13 @@ func (x *ClaimNext) GetWaitMs() int64 {
 func (x *ClaimNext) GetConfirmMs() int64 {
 	if x != nil {
 		return x.ConfirmMs
+	}
+	return 0
+}
+
+func (x *ClaimNext) GetMaxAttempts() uint32 {
+	if x != nil {
+		return x.MaxAttempts
 	}
 	return 0
 }
@@ -8505,8 +8521,11 @@ type Lease struct {
 	ExpectedDependents uint32   `protobuf:"varint,33,opt,name=expected_dependents,json=expectedDependents,proto3" json:"expected_dependents,omitempty"` // items that will need it and are not posted yet
 	PartialOmitted     uint32   `protobuf:"varint,34,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"`             // older keys that partial_refs leaves out
 	DelayMs            int64    `protobuf:"varint,35,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`                                  // the delay that it was posted with, for a restore
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Feature level 3.
+	MaxAttempts     uint32 `protobuf:"varint,36,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`             // the limit that the current holder claimed it with
+	EarlierAttempts uint32 `protobuf:"varint,37,opt,name=earlier_attempts,json=earlierAttempts,proto3" json:"earlier_attempts,omitempty"` // those of attempts that were made before the item was last reopened
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
@@ -8780,6 +8799,20 @@ func (x *Lease) GetPartialOmitted() uint32 {
 func (x *Lease) GetDelayMs() int64 {
 	if x != nil {
 		return x.DelayMs
+	}
+	return 0
+}
+
+func (x *Lease) GetMaxAttempts() uint32 {
+	if x != nil {
+		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *Lease) GetEarlierAttempts() uint32 {
+	if x != nil {
+		return x.EarlierAttempts
 	}
 	return 0
 }
@@ -10369,6 +10402,7 @@ type Result struct {
 	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
 	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`              // a refused generation: how and when it ended
 	Status         ItemStatus             `protobuf:"varint,94,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"` // and what became of the item
+	Attempt        uint32                 `protobuf:"varint,95,opt,name=attempt,proto3" json:"attempt,omitempty"`                                  // claim: the number of this attempt since the item was posted or reopened (feature level 3)
 	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`         // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -10802,6 +10836,13 @@ func (x *Result) GetStatus() ItemStatus {
 		return x.Status
 	}
 	return ItemStatus_ITEM_STATUS_UNSPECIFIED
+}
+
+func (x *Result) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
 }
 
 func (x *Result) GetForgetLane() bool {
@@ -13001,7 +13042,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eReportConflict\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1a\n" +
-	"\battempts\x18\x03 \x01(\rR\battempts\"\xb7\x01\n" +
+	"\battempts\x18\x03 \x01(\rR\battempts\"\xda\x01\n" +
 	"\x05Claim\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -13010,8 +13051,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x17\n" +
 	"\await_ms\x18\x05 \x01(\x03R\x06waitMs\x12\x1d\n" +
 	"\n" +
-	"confirm_ms\x18\x06 \x01(\x03R\tconfirmMsB\x0e\n" +
-	"\f_duration_ms\"\xa9\x01\n" +
+	"confirm_ms\x18\x06 \x01(\x03R\tconfirmMs\x12!\n" +
+	"\fmax_attempts\x18\a \x01(\rR\vmaxAttemptsB\x0e\n" +
+	"\f_duration_ms\"\xcc\x01\n" +
 	"\tClaimNext\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -13019,7 +13061,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05after\x18\x03 \x01(\x04R\x05after\x12\x17\n" +
 	"\await_ms\x18\x04 \x01(\x03R\x06waitMs\x12\x1d\n" +
 	"\n" +
-	"confirm_ms\x18\x05 \x01(\x03R\tconfirmMsB\x0e\n" +
+	"confirm_ms\x18\x05 \x01(\x03R\tconfirmMs\x12!\n" +
+	"\fmax_attempts\x18\x06 \x01(\rR\vmaxAttemptsB\x0e\n" +
 	"\f_duration_ms\"G\n" +
 	"\n" +
 	"WaitCancel\x12\x10\n" +
@@ -13340,7 +13383,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
 	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
-	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xfa\b\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xc8\t\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -13386,7 +13429,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"dependents\x12/\n" +
 	"\x13expected_dependents\x18! \x01(\rR\x12expectedDependents\x12'\n" +
 	"\x0fpartial_omitted\x18\" \x01(\rR\x0epartialOmitted\x12\x19\n" +
-	"\bdelay_ms\x18# \x01(\x03R\adelayMsB\v\n" +
+	"\bdelay_ms\x18# \x01(\x03R\adelayMs\x12!\n" +
+	"\fmax_attempts\x18$ \x01(\rR\vmaxAttempts\x12)\n" +
+	"\x10earlier_attempts\x18% \x01(\rR\x0fearlierAttemptsB\v\n" +
 	"\t_priority\"\xce\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -13563,7 +13608,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06parked\x18\x05 \x01(\x04R\x06parked\x12\x12\n" +
 	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05ready\x18\a \x01(\x04R\x05ready\x12\x18\n" +
-	"\ablocked\x18\b \x01(\x04R\ablocked\"\xe8\x0f\n" +
+	"\ablocked\x18\b \x01(\x04R\ablocked\"\x82\x10\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -13632,7 +13677,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eposted_version\x18\\ \x01(\x04R\rpostedVersion\x128\n" +
 	"\n" +
 	"your_lease\x18] \x01(\v2\x19.raftboard.board.v1.EndedR\tyourLease\x126\n" +
-	"\x06status\x18^ \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12 \n" +
+	"\x06status\x18^ \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12\x18\n" +
+	"\aattempt\x18_ \x01(\rR\aattempt\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +

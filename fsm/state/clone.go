@@ -48,6 +48,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 		First: l.First, Execution: l.Execution,
 		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
 		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted, DelayMs: l.DelayMs,
+		MaxAttempts: l.MaxAttempts, EarlierAttempts: l.EarlierAttempts,
 	}
 	return to
 }

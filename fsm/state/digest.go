@@ -187,6 +187,8 @@ func (e *encoder) writeLease(board string, v *boardpb.Lease) {
 	e.added(33, uint64(v.ExpectedDependents))
 	e.added(34, uint64(v.PartialOmitted))
 	e.added(35, uint64(v.DelayMs))
+	e.added(36, uint64(v.MaxAttempts))
+	e.added(37, uint64(v.EarlierAttempts))
 	for i, p := range v.Previous {
 		if p.PartialOmitted > 0 {
 			e.added(20, uint64(i+1))

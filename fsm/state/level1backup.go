@@ -137,10 +137,10 @@ func stripLevel2(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	case *boardpb.SnapshotRecord_Wait:
 		r = proto.CloneOf(r)
 		if claim := r.GetWait().Claim; claim != nil {
-			claim.ConfirmMs = 0
+			claim.ConfirmMs, claim.MaxAttempts = 0, 0
 		}
 		if next := r.GetWait().Next; next != nil {
-			next.ConfirmMs = 0
+			next.ConfirmMs, next.MaxAttempts = 0, 0
 		}
 		if files := r.GetWait().Files; files != nil {
 			files.Stay, files.Resume = false, false
@@ -169,6 +169,7 @@ func level1Lease(l *boardpb.Lease) *boardpb.Lease {
 	l = CloneLease(l)
 	l.PostedVersion, l.PostedPos, l.Priority, l.PartialOmitted = 0, 0, nil, 0
 	l.Unmet, l.Dependents, l.ExpectedDependents, l.DelayMs = 0, 0, 0, 0
+	l.MaxAttempts, l.EarlierAttempts = 0, 0
 	l.Previous = slices.Clone(l.Previous)
 	for i, p := range l.Previous {
 		if p.PartialOmitted > 0 {

@@ -142,6 +142,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	}
 	l.Unmet, l.Dependents, l.ExpectedDependents = uint32(r.added(31)), uint32(r.added(32)), uint32(r.added(33))
 	l.PartialOmitted, l.DelayMs = uint32(r.added(34)), int64(r.added(35))
+	l.MaxAttempts, l.EarlierAttempts = uint32(r.added(36)), uint32(r.added(37))
 	for r.has(20) {
 		if i := r.u64() - 1; i < uint64(len(l.Previous)) {
 			l.Previous[i].PartialOmitted = r.u32()

@@ -8655,9 +8655,10 @@ type MembersResponse struct {
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	NodeId        string                 `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // who answered
 	Leader        *Leader                `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
-	Applied       uint64                 `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"` // the entry up to which the answer is true: of two, the higher one is newer
-	Members       []*pb.Node             `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`  // all that are recorded and not removed; none: this node has no cluster yet
-	You           *pb.Actor              `protobuf:"bytes,6,opt,name=you,proto3" json:"you,omitempty"`          // who the caller is by its credential
+	Applied       uint64                 `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`               // the entry up to which the answer is true: of two, the higher one is newer
+	Members       []*pb.Node             `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`                // all that are recorded and not removed; none: this node has no cluster yet
+	You           *pb.Actor              `protobuf:"bytes,6,opt,name=you,proto3" json:"you,omitempty"`                        // who the caller is by its credential
+	HttpUrl       string                 `protobuf:"bytes,7,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"` // of the node that answered, or "" without an HTTP port; a wildcard host means every interface
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8732,6 +8733,13 @@ func (x *MembersResponse) GetYou() *pb.Actor {
 		return x.You
 	}
 	return nil
+}
+
+func (x *MembersResponse) GetHttpUrl() string {
+	if x != nil {
+		return x.HttpUrl
+	}
+	return ""
 }
 
 type Timing struct {
@@ -10430,7 +10438,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x10\n" +
-	"\x0eMembersRequest\"\xf2\x01\n" +
+	"\x0eMembersRequest\"\x8d\x02\n" +
 	"\x0fMembersResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -10438,7 +10446,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06leader\x18\x03 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\x04R\aapplied\x122\n" +
 	"\amembers\x18\x05 \x03(\v2\x18.raftboard.board.v1.NodeR\amembers\x12+\n" +
-	"\x03you\x18\x06 \x01(\v2\x19.raftboard.board.v1.ActorR\x03you\"g\n" +
+	"\x03you\x18\x06 \x01(\v2\x19.raftboard.board.v1.ActorR\x03you\x12\x19\n" +
+	"\bhttp_url\x18\a \x01(\tR\ahttpUrl\"g\n" +
 	"\x06Timing\x12!\n" +
 	"\fheartbeat_ms\x18\x01 \x01(\x03R\vheartbeatMs\x12\x1f\n" +
 	"\velection_ms\x18\x02 \x01(\x03R\n" +

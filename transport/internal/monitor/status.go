@@ -35,6 +35,7 @@ type Monitor struct {
 	Load    func() (sessions, watchers int64, refused uint64)
 	Exposed bool // auth is off and an address is not loopback
 	DataDir string
+	HTTPURL string // where this node serves HTTP, or ""
 	Started time.Time
 
 	looking        looks
@@ -42,7 +43,7 @@ type Monitor struct {
 }
 
 func (s *Monitor) Members() *wirepb.MembersResponse {
-	answer := &wirepb.MembersResponse{NodeId: s.Member.Self.Id, Leader: s.Member.Leader()}
+	answer := &wirepb.MembersResponse{NodeId: s.Member.Self.Id, Leader: s.Member.Leader(), HttpUrl: s.HTTPURL}
 	answer.ClusterId, _ = s.Member.Identity()
 	n := s.Member.Node.Load()
 	if n == nil {

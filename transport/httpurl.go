@@ -1,0 +1,21 @@
+package transport
+
+import (
+	"net"
+	"net/url"
+)
+
+// httpURL is where clients find the HTTP port, or "" if there is none. It has the host as it was configured,
+// because a certificate may have that name and not its address.
+func (s *Server) httpURL() string {
+	if s.httpListener == nil {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(s.cfg.HTTPAddr)
+	_, port, _ := net.SplitHostPort(s.HTTPAddr())
+	at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port)}
+	if s.wire.Files != nil {
+		at.Scheme = "https"
+	}
+	return at.String()
+}
