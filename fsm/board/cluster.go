@@ -13,12 +13,14 @@ import (
 
 // constant: the operations on the cluster's own record.
 var (
-	leadOp       = newOp(operation[*boardpb.Lead]{role: nodesOnly, manage: acknowledge[*boardpb.Lead]})
-	tickOp       = newOp(operation[*boardpb.Tick]{role: nodesOnly, manage: acknowledge[*boardpb.Tick]})
-	levelOp      = newOp(operation[*boardpb.Level]{role: nodesOnly, manage: raiseLevel})
-	nodePutOp    = newOp(operation[*boardpb.NodePut]{role: nodesOnly, manage: putNode})
+	leadOp    = newOp(operation[*boardpb.Lead]{role: nodesOnly, manage: acknowledge[*boardpb.Lead]})
+	tickOp    = newOp(operation[*boardpb.Tick]{role: nodesOnly, manage: acknowledge[*boardpb.Tick]})
+	levelOp   = newOp(operation[*boardpb.Level]{role: nodesOnly, manage: raiseLevel})
+	nodePutOp = newOp(operation[*boardpb.NodePut]{role: nodesOnly, manage: putNode,
+		usesLevel3: func(o *boardpb.NodePut) bool { return o.GetNode().GetMemoryBytes() != 0 }})
 	nodeDropOp   = newOp(operation[*boardpb.NodeDrop]{role: nodesOnly, manage: dropNode})
 	clusterSetOp = newOp(operation[*boardpb.ClusterSet]{role: operators, manage: setCluster,
+		usesLevel3: func(o *boardpb.ClusterSet) bool { return o != nil && o.MemoryBudgetBytes != nil },
 		check: func(o *boardpb.ClusterSet) *boardpb.Result {
 			if ms := o.GetGraceMs(); ms < 0 || ms > state.MaxGraceMs {
 				return bad("grace_ms", "%d ms; 0 to %d", ms, state.MaxGraceMs)

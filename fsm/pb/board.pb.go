@@ -3118,10 +3118,11 @@ func (x *NodeDrop) GetId() string {
 
 // ClusterSet changes settings of the cluster.
 type ClusterSet struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	GraceMs       *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	GraceMs           *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
+	MemoryBudgetBytes *uint64                `protobuf:"varint,2,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3,oneof" json:"memory_budget_bytes,omitempty"` // 0: it follows the smallest member's memory (feature level 3)
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ClusterSet) Reset() {
@@ -3157,6 +3158,13 @@ func (*ClusterSet) Descriptor() ([]byte, []int) {
 func (x *ClusterSet) GetGraceMs() int64 {
 	if x != nil && x.GraceMs != nil {
 		return *x.GraceMs
+	}
+	return 0
+}
+
+func (x *ClusterSet) GetMemoryBudgetBytes() uint64 {
+	if x != nil && x.MemoryBudgetBytes != nil {
+		return *x.MemoryBudgetBytes
 	}
 	return 0
 }
@@ -7638,8 +7646,8 @@ func (x *Namespace) GetKeepResults() bool {
 type BoardSettings struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Namespaces      []*Namespace           `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
-	MaxValueBytes   uint64                 `protobuf:"varint,2,opt,name=max_value_bytes,json=maxValueBytes,proto3" json:"max_value_bytes,omitempty"`      // 0: 64 KiB; at most 1 MiB
-	MaxBoardBytes   uint64                 `protobuf:"varint,3,opt,name=max_board_bytes,json=maxBoardBytes,proto3" json:"max_board_bytes,omitempty"`      // 0: 64 MiB
+	MaxValueBytes   uint64                 `protobuf:"varint,2,opt,name=max_value_bytes,json=maxValueBytes,proto3" json:"max_value_bytes,omitempty"`      // 0: 64 KiB, and at feature level 3 a new board gets 512 KiB; at most 1 MiB
+	MaxBoardBytes   uint64                 `protobuf:"varint,3,opt,name=max_board_bytes,json=maxBoardBytes,proto3" json:"max_board_bytes,omitempty"`      // 0: 64 MiB, and at feature level 3 a new board gets 1 TiB: only the memory budget limits it
 	HistoryVersions uint32                 `protobuf:"varint,4,opt,name=history_versions,json=historyVersions,proto3" json:"history_versions,omitempty"`  // 0: 100, of set-like keys
 	MaxChanges      uint64                 `protobuf:"varint,5,opt,name=max_changes,json=maxChanges,proto3" json:"max_changes,omitempty"`                 // changes kept in the feed; 0: 100,000
 	MaxNotes        uint64                 `protobuf:"varint,6,opt,name=max_notes,json=maxNotes,proto3" json:"max_notes,omitempty"`                       // notes kept in it; 0: 20,000
@@ -9671,10 +9679,11 @@ type Node struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	RaftAddr      string                 `protobuf:"bytes,3,opt,name=raft_addr,json=raftAddr,proto3" json:"raft_addr,omitempty"`
 	GrpcAddr      string                 `protobuf:"bytes,4,opt,name=grpc_addr,json=grpcAddr,proto3" json:"grpc_addr,omitempty"`
-	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`                    // of the binary
-	MaxLevel      uint32                 `protobuf:"varint,6,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"` // the highest feature level it knows
-	Removed       bool                   `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                   // kept, so that the name and id are refused
-	Nonvoter      bool                   `protobuf:"varint,8,opt,name=nonvoter,proto3" json:"nonvoter,omitempty"`                 // wanted as a non-voter: it is not promoted when it has caught up
+	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`                             // of the binary
+	MaxLevel      uint32                 `protobuf:"varint,6,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`          // the highest feature level it knows
+	Removed       bool                   `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                            // kept, so that the name and id are refused
+	Nonvoter      bool                   `protobuf:"varint,8,opt,name=nonvoter,proto3" json:"nonvoter,omitempty"`                          // wanted as a non-voter: it is not promoted when it has caught up
+	MemoryBytes   uint64                 `protobuf:"varint,9,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // what its process may use; 0: not known (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9765,6 +9774,13 @@ func (x *Node) GetNonvoter() bool {
 	return false
 }
 
+func (x *Node) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
 type Leadership struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
@@ -9843,20 +9859,22 @@ func (x *Leadership) GetResumed() bool {
 
 // ClusterRecord is the state of board "".
 type ClusterRecord struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TMs           int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
-	WallMs        int64                  `protobuf:"varint,2,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	GraceUntilMs  int64                  `protobuf:"varint,3,opt,name=grace_until_ms,json=graceUntilMs,proto3" json:"grace_until_ms,omitempty"`
-	GraceMs       int64                  `protobuf:"varint,4,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`
-	LeaderTerm    uint64                 `protobuf:"varint,6,opt,name=leader_term,json=leaderTerm,proto3" json:"leader_term,omitempty"`
-	LeaderId      string                 `protobuf:"bytes,7,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
-	Leaderships   []*Leadership          `protobuf:"bytes,8,rep,name=leaderships,proto3" json:"leaderships,omitempty"`  // newest last, at most 100
-	Nodes         []*Node                `protobuf:"bytes,9,rep,name=nodes,proto3" json:"nodes,omitempty"`              // by id
-	Restores      uint64                 `protobuf:"varint,10,opt,name=restores,proto3" json:"restores,omitempty"`      // boards that were restored from a backup
-	Credentials   []*Credential          `protobuf:"bytes,11,rep,name=credentials,proto3" json:"credentials,omitempty"` // by id
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	TMs               int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
+	WallMs            int64                  `protobuf:"varint,2,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	GraceUntilMs      int64                  `protobuf:"varint,3,opt,name=grace_until_ms,json=graceUntilMs,proto3" json:"grace_until_ms,omitempty"`
+	GraceMs           int64                  `protobuf:"varint,4,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
+	Level             uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"`
+	LeaderTerm        uint64                 `protobuf:"varint,6,opt,name=leader_term,json=leaderTerm,proto3" json:"leader_term,omitempty"`
+	LeaderId          string                 `protobuf:"bytes,7,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
+	Leaderships       []*Leadership          `protobuf:"bytes,8,rep,name=leaderships,proto3" json:"leaderships,omitempty"`                                          // newest last, at most 100
+	Nodes             []*Node                `protobuf:"bytes,9,rep,name=nodes,proto3" json:"nodes,omitempty"`                                                      // by id
+	Restores          uint64                 `protobuf:"varint,10,opt,name=restores,proto3" json:"restores,omitempty"`                                              // boards that were restored from a backup
+	Credentials       []*Credential          `protobuf:"bytes,11,rep,name=credentials,proto3" json:"credentials,omitempty"`                                         // by id
+	MemoryBudgetBytes uint64                 `protobuf:"varint,12,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3" json:"memory_budget_bytes,omitempty"` // as an operator set it; 0: it follows the smallest member's memory (feature level 3)
+	MemoryFloorBytes  uint64                 `protobuf:"varint,13,opt,name=memory_floor_bytes,json=memoryFloorBytes,proto3" json:"memory_floor_bytes,omitempty"`    // the least that it then is: room for what the cluster held when it rose to level 3
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ClusterRecord) Reset() {
@@ -9964,6 +9982,20 @@ func (x *ClusterRecord) GetCredentials() []*Credential {
 		return x.Credentials
 	}
 	return nil
+}
+
+func (x *ClusterRecord) GetMemoryBudgetBytes() uint64 {
+	if x != nil {
+		return x.MemoryBudgetBytes
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetMemoryFloorBytes() uint64 {
+	if x != nil {
+		return x.MemoryFloorBytes
+	}
+	return 0
 }
 
 // Counters of a board; what `stats` reports.
@@ -12877,11 +12909,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\aNodePut\x12,\n" +
 	"\x04node\x18\x01 \x01(\v2\x18.raftboard.board.v1.NodeR\x04node\"\x1a\n" +
 	"\bNodeDrop\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"9\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x86\x01\n" +
 	"\n" +
 	"ClusterSet\x12\x1e\n" +
-	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01B\v\n" +
-	"\t_grace_ms\"f\n" +
+	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01\x123\n" +
+	"\x13memory_budget_bytes\x18\x02 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01B\v\n" +
+	"\t_grace_msB\x16\n" +
+	"\x14_memory_budget_bytes\"f\n" +
 	"\rCredentialPut\x12>\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\v2\x1e.raftboard.board.v1.CredentialR\n" +
@@ -13540,7 +13574,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"oldest_rev\x18\x17 \x01(\x04R\toldestRev\x12,\n" +
 	"\x04code\x18\x18 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x1c\n" +
 	"\texecution\x18\x19 \x01(\tR\texecution\x12\x16\n" +
-	"\x06nested\x18< \x01(\bR\x06nested\"\xd1\x01\n" +
+	"\x06nested\x18< \x01(\bR\x06nested\"\xf4\x01\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13549,14 +13583,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1b\n" +
 	"\tmax_level\x18\x06 \x01(\rR\bmaxLevel\x12\x18\n" +
 	"\aremoved\x18\a \x01(\bR\aremoved\x12\x1a\n" +
-	"\bnonvoter\x18\b \x01(\bR\bnonvoter\"\x7f\n" +
+	"\bnonvoter\x18\b \x01(\bR\bnonvoter\x12!\n" +
+	"\fmemory_bytes\x18\t \x01(\x04R\vmemoryBytes\"\x7f\n" +
 	"\n" +
 	"Leadership\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x11\n" +
 	"\x04t_ms\x18\x03 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
-	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xa0\x03\n" +
+	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xfe\x03\n" +
 	"\rClusterRecord\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12$\n" +
@@ -13570,7 +13605,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05nodes\x18\t \x03(\v2\x18.raftboard.board.v1.NodeR\x05nodes\x12\x1a\n" +
 	"\brestores\x18\n" +
 	" \x01(\x04R\brestores\x12@\n" +
-	"\vcredentials\x18\v \x03(\v2\x1e.raftboard.board.v1.CredentialR\vcredentials\"\xab\x04\n" +
+	"\vcredentials\x18\v \x03(\v2\x1e.raftboard.board.v1.CredentialR\vcredentials\x12.\n" +
+	"\x13memory_budget_bytes\x18\f \x01(\x04R\x11memoryBudgetBytes\x12,\n" +
+	"\x12memory_floor_bytes\x18\r \x01(\x04R\x10memoryFloorBytes\"\xab\x04\n" +
 	"\bCounters\x12\x12\n" +
 	"\x04sets\x18\x01 \x01(\x04R\x04sets\x12\x18\n" +
 	"\aappends\x18\x02 \x01(\x04R\aappends\x12\x18\n" +

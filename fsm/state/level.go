@@ -66,9 +66,11 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 
 // constant: for each stored message that feature level 3 extends, the number of the first field that it adds.
 var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
-	"Claim":     7,
-	"ClaimNext": 6,
-	"Lease":     36,
+	"ClusterRecord": 12,
+	"Node":          9,
+	"Claim":         7,
+	"ClaimNext":     6,
+	"Lease":         36,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -1942,6 +1942,7 @@ func (*DescribeQuery) Descriptor() ([]byte, []int) {
 
 type StatsQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          bool                   `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"` // also say who uses the board's room; this reads the whole board
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1974,6 +1975,13 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
 	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *StatsQuery) GetRoom() bool {
+	if x != nil {
+		return x.Room
+	}
+	return false
 }
 
 type BoardsQuery struct {
@@ -4422,6 +4430,7 @@ type DescribeAnswer struct {
 	Counts        []*pb.NamespaceCounts  `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`     // of all the board holds; unset before its first write
 	Backlogs      []*pb.Backlog          `protobuf:"bytes,4,rep,name=backlogs,proto3" json:"backlogs,omitempty"` // the lists of the caller that the board remembers
+	Room          *Room                  `protobuf:"bytes,5,opt,name=room,proto3" json:"room,omitempty"`         // unset by a node that does not know feature level 3
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4484,6 +4493,13 @@ func (x *DescribeAnswer) GetBacklogs() []*pb.Backlog {
 	return nil
 }
 
+func (x *DescribeAnswer) GetRoom() *Room {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
 type StatsAnswer struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Counters            *pb.Counters           `protobuf:"bytes,1,opt,name=counters,proto3" json:"counters,omitempty"`
@@ -4496,6 +4512,8 @@ type StatsAnswer struct {
 	Advice              []string               `protobuf:"bytes,8,rep,name=advice,proto3" json:"advice,omitempty"`
 	ReadPairs           []*pb.ReadPair         `protobuf:"bytes,9,rep,name=read_pairs,json=readPairs,proto3" json:"read_pairs,omitempty"` // those that read most first, at most 100
 	Spaces              []*SpaceStats          `protobuf:"bytes,20,rep,name=spaces,proto3" json:"spaces,omitempty"`
+	RoomUses            []*RoomUse             `protobuf:"bytes,21,rep,name=room_uses,json=roomUses,proto3" json:"room_uses,omitempty"`           // with StatsQuery.room: the largest first, at most 20
+	MemoryBytes         uint64                 `protobuf:"varint,22,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // what the board counts against the memory budget
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -4600,6 +4618,175 @@ func (x *StatsAnswer) GetSpaces() []*SpaceStats {
 	return nil
 }
 
+func (x *StatsAnswer) GetRoomUses() []*RoomUse {
+	if x != nil {
+		return x.RoomUses
+	}
+	return nil
+}
+
+func (x *StatsAnswer) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+// Room is what a board can still take, in the bytes that live_bytes counts. A post fits if its bytes are at most
+// board_bytes and, under a budget, its bytes plus item_bytes for each item are at most budget_bytes.
+type Room struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BoardBytes    uint64                 `protobuf:"varint,1,opt,name=board_bytes,json=boardBytes,proto3" json:"board_bytes,omitempty"`          // left under max_board_bytes
+	BudgetBytes   *uint64                `protobuf:"varint,2,opt,name=budget_bytes,json=budgetBytes,proto3,oneof" json:"budget_bytes,omitempty"` // left under the cluster's memory budget; absent below feature level 3
+	ItemBytes     uint64                 `protobuf:"varint,3,opt,name=item_bytes,json=itemBytes,proto3" json:"item_bytes,omitempty"`             // what the budget counts for an item besides: its indexes and its event
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Room) Reset() {
+	*x = Room{}
+	mi := &file_transport_pb_service_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Room) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Room) ProtoMessage() {}
+
+func (x *Room) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Room.ProtoReflect.Descriptor instead.
+func (*Room) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Room) GetBoardBytes() uint64 {
+	if x != nil {
+		return x.BoardBytes
+	}
+	return 0
+}
+
+func (x *Room) GetBudgetBytes() uint64 {
+	if x != nil && x.BudgetBytes != nil {
+		return *x.BudgetBytes
+	}
+	return 0
+}
+
+func (x *Room) GetItemBytes() uint64 {
+	if x != nil {
+		return x.ItemBytes
+	}
+	return 0
+}
+
+// RoomUse is what one principal has written in one namespace, with the versions that are kept.
+type RoomUse struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Principal       string                 `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`
+	Namespace       string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"` // a pattern, or "transcript"
+	Bytes           uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Records         uint64                 `protobuf:"varint,4,opt,name=records,proto3" json:"records,omitempty"`                        // versions, appended items or messages
+	LargestKey      string                 `protobuf:"bytes,5,opt,name=largest_key,json=largestKey,proto3" json:"largest_key,omitempty"` // the key with most of those bytes
+	LargestKeyBytes uint64                 `protobuf:"varint,6,opt,name=largest_key_bytes,json=largestKeyBytes,proto3" json:"largest_key_bytes,omitempty"`
+	Mode            pb.Mode                `protobuf:"varint,7,opt,name=mode,proto3,enum=raftboard.board.v1.Mode" json:"mode,omitempty"` // of the namespace
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *RoomUse) Reset() {
+	*x = RoomUse{}
+	mi := &file_transport_pb_service_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoomUse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoomUse) ProtoMessage() {}
+
+func (x *RoomUse) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
+func (*RoomUse) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *RoomUse) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *RoomUse) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *RoomUse) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *RoomUse) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *RoomUse) GetLargestKey() string {
+	if x != nil {
+		return x.LargestKey
+	}
+	return ""
+}
+
+func (x *RoomUse) GetLargestKeyBytes() uint64 {
+	if x != nil {
+		return x.LargestKeyBytes
+	}
+	return 0
+}
+
+func (x *RoomUse) GetMode() pb.Mode {
+	if x != nil {
+		return x.Mode
+	}
+	return pb.Mode(0)
+}
+
 type SpaceStats struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Usage         *pb.Usage              `protobuf:"bytes,1,opt,name=usage,proto3" json:"usage,omitempty"`
@@ -4612,7 +4799,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4811,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4824,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -4682,7 +4869,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4694,7 +4881,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4707,7 +4894,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -4764,7 +4951,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4776,7 +4963,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4789,7 +4976,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -4830,7 +5017,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +5029,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +5042,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -4881,16 +5068,17 @@ type BoardRow struct {
 	LiveBytes     uint64                 `protobuf:"varint,5,opt,name=live_bytes,json=liveBytes,proto3" json:"live_bytes,omitempty"`
 	Implicit      bool                   `protobuf:"varint,6,opt,name=implicit,proto3" json:"implicit,omitempty"`
 	ClosedRev     uint64                 `protobuf:"varint,7,opt,name=closed_rev,json=closedRev,proto3" json:"closed_rev,omitempty"`
-	OldestRev     uint64                 `protobuf:"varint,8,opt,name=oldest_rev,json=oldestRev,proto3" json:"oldest_rev,omitempty"` // the oldest rev still served
-	OldestWhy     string                 `protobuf:"bytes,9,opt,name=oldest_why,json=oldestWhy,proto3" json:"oldest_why,omitempty"`  // what became of those before; "" if there were none
-	MaxBytes      uint64                 `protobuf:"varint,10,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // the cap on live_bytes
+	OldestRev     uint64                 `protobuf:"varint,8,opt,name=oldest_rev,json=oldestRev,proto3" json:"oldest_rev,omitempty"`        // the oldest rev still served
+	OldestWhy     string                 `protobuf:"bytes,9,opt,name=oldest_why,json=oldestWhy,proto3" json:"oldest_why,omitempty"`         // what became of those before; "" if there were none
+	MaxBytes      uint64                 `protobuf:"varint,10,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`          // the cap on live_bytes
+	MemoryBytes   uint64                 `protobuf:"varint,11,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // what it counts against the memory budget
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4902,7 +5090,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4915,7 +5103,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BoardRow) GetName() string {
@@ -4988,6 +5176,13 @@ func (x *BoardRow) GetMaxBytes() uint64 {
 	return 0
 }
 
+func (x *BoardRow) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
 type ViewAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"` // "" when there is nothing to show
@@ -5001,7 +5196,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5013,7 +5208,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5026,7 +5221,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -5093,7 +5288,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5105,7 +5300,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5118,7 +5313,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -5269,7 +5464,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5476,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5489,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -5352,7 +5547,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5364,7 +5559,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5377,7 +5572,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -5431,7 +5626,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5443,7 +5638,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5456,7 +5651,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -5519,7 +5714,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5531,7 +5726,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5544,7 +5739,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -5586,7 +5781,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5598,7 +5793,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5611,7 +5806,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -5687,7 +5882,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5699,7 +5894,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5712,7 +5907,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -5740,7 +5935,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +5947,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5765,7 +5960,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -5803,7 +5998,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +6010,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +6023,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -5869,7 +6064,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5881,7 +6076,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5894,7 +6089,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -5918,7 +6113,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5930,7 +6125,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5943,7 +6138,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -5998,7 +6193,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6010,7 +6205,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6023,7 +6218,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -6051,7 +6246,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6258,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6271,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -6118,7 +6313,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6130,7 +6325,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6143,7 +6338,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -6238,7 +6433,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6250,7 +6445,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6263,7 +6458,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 type SessionResponse struct {
@@ -6285,7 +6480,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6297,7 +6492,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6310,7 +6505,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -6400,7 +6595,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6412,7 +6607,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6425,7 +6620,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -6463,7 +6658,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6475,7 +6670,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6488,7 +6683,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -6614,7 +6809,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6626,7 +6821,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6639,7 +6834,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -6763,7 +6958,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6775,7 +6970,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6788,7 +6983,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -6816,7 +7011,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6828,7 +7023,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +7036,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -6871,7 +7066,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6883,7 +7078,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6896,7 +7091,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -6936,7 +7131,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6948,7 +7143,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6961,7 +7156,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -6980,7 +7175,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6992,7 +7187,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7005,7 +7200,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -7026,7 +7221,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7038,7 +7233,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7051,7 +7246,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -7084,7 +7279,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7096,7 +7291,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7109,7 +7304,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -7129,7 +7324,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7141,7 +7336,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7154,7 +7349,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -7186,7 +7381,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7198,7 +7393,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7211,7 +7406,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -7285,7 +7480,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7297,7 +7492,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7310,7 +7505,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -7371,7 +7566,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7383,7 +7578,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7396,7 +7591,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -7415,7 +7610,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7427,7 +7622,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7440,7 +7635,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -7459,7 +7654,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +7666,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +7679,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -7507,13 +7702,14 @@ type StatusResponse struct {
 	Voters        uint32                 `protobuf:"varint,9,opt,name=voters,proto3" json:"voters,omitempty"`
 	CanLose       uint32                 `protobuf:"varint,10,opt,name=can_lose,json=canLose,proto3" json:"can_lose,omitempty"`
 	Boards        []*BoardRow            `protobuf:"bytes,11,rep,name=boards,proto3" json:"boards,omitempty"`
+	Memory        *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"` // unset below feature level 3
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7525,7 +7721,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7538,7 +7734,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -7618,6 +7814,106 @@ func (x *StatusResponse) GetBoards() []*BoardRow {
 	return nil
 }
 
+func (x *StatusResponse) GetMemory() *MemoryBudget {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// MemoryBudget bounds the memory that all boards together take on each node.
+type MemoryBudget struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	BudgetBytes       uint64                 `protobuf:"varint,1,opt,name=budget_bytes,json=budgetBytes,proto3" json:"budget_bytes,omitempty"` // new work is refused beyond it
+	UsedBytes         uint64                 `protobuf:"varint,2,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
+	ReserveBytes      uint64                 `protobuf:"varint,3,opt,name=reserve_bytes,json=reserveBytes,proto3" json:"reserve_bytes,omitempty"` // how far the results of finished items may go beyond it
+	Source            string                 `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`                                  // "memory" of smallest_node, "operator", "upgrade", or "assumed" while no node has told its memory
+	SmallestNode      string                 `protobuf:"bytes,5,opt,name=smallest_node,json=smallestNode,proto3" json:"smallest_node,omitempty"`
+	SmallestNodeBytes uint64                 `protobuf:"varint,6,opt,name=smallest_node_bytes,json=smallestNodeBytes,proto3" json:"smallest_node_bytes,omitempty"` // its memory
+	SafeBytes         uint64                 `protobuf:"varint,7,opt,name=safe_bytes,json=safeBytes,proto3" json:"safe_bytes,omitempty"`                           // the largest budget that this memory is sure to hold
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *MemoryBudget) Reset() {
+	*x = MemoryBudget{}
+	mi := &file_transport_pb_service_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryBudget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryBudget) ProtoMessage() {}
+
+func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
+func (*MemoryBudget) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *MemoryBudget) GetBudgetBytes() uint64 {
+	if x != nil {
+		return x.BudgetBytes
+	}
+	return 0
+}
+
+func (x *MemoryBudget) GetUsedBytes() uint64 {
+	if x != nil {
+		return x.UsedBytes
+	}
+	return 0
+}
+
+func (x *MemoryBudget) GetReserveBytes() uint64 {
+	if x != nil {
+		return x.ReserveBytes
+	}
+	return 0
+}
+
+func (x *MemoryBudget) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *MemoryBudget) GetSmallestNode() string {
+	if x != nil {
+		return x.SmallestNode
+	}
+	return ""
+}
+
+func (x *MemoryBudget) GetSmallestNodeBytes() uint64 {
+	if x != nil {
+		return x.SmallestNodeBytes
+	}
+	return 0
+}
+
+func (x *MemoryBudget) GetSafeBytes() uint64 {
+	if x != nil {
+		return x.SafeBytes
+	}
+	return 0
+}
+
 type NodeState struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -7650,13 +7946,14 @@ type NodeState struct {
 	LastRestoreMs    int64                  `protobuf:"varint,28,opt,name=last_restore_ms,json=lastRestoreMs,proto3" json:"last_restore_ms,omitempty"`    // how long the newest restore of a snapshot took; -1: none
 	SlowestStoreMs   int64                  `protobuf:"varint,29,opt,name=slowest_store_ms,json=slowestStoreMs,proto3" json:"slowest_store_ms,omitempty"` // the longest call of the log store since the start
 	SnapshotsSent    uint64                 `protobuf:"varint,30,opt,name=snapshots_sent,json=snapshotsSent,proto3" json:"snapshots_sent,omitempty"`      // begun, since the start; rises on while a follower does not catch up
+	MemoryBytes      uint64                 `protobuf:"varint,31,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`            // what its process may use; 0: not known
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7668,7 +7965,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7681,7 +7978,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *NodeState) GetId() string {
@@ -7894,6 +8191,13 @@ func (x *NodeState) GetSnapshotsSent() uint64 {
 	return 0
 }
 
+func (x *NodeState) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
 type NodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -7902,7 +8206,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7914,7 +8218,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7927,7 +8231,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 type NodesResponse struct {
@@ -7939,7 +8243,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7951,7 +8255,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7964,7 +8268,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -7983,7 +8287,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7995,7 +8299,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8008,7 +8312,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AddRequest) GetName() string {
@@ -8027,7 +8331,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8039,7 +8343,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8052,7 +8356,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -8071,7 +8375,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8083,7 +8387,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8096,7 +8400,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -8115,7 +8419,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8127,7 +8431,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8140,7 +8444,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -8159,7 +8463,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8171,7 +8475,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8184,7 +8488,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -8203,7 +8507,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8519,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8532,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -8247,7 +8551,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8259,7 +8563,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8272,7 +8576,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -8291,7 +8595,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8303,7 +8607,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8316,7 +8620,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -8335,7 +8639,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8347,7 +8651,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8360,7 +8664,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -8379,7 +8683,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8391,7 +8695,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8404,7 +8708,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -8415,16 +8719,17 @@ func (x *StepDownResponse) GetLeader() *Leader {
 }
 
 type SettingsRequest struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	GraceMs        *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
-	IdempotencyKey string                 `protobuf:"bytes,2,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	GraceMs           *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
+	IdempotencyKey    string                 `protobuf:"bytes,2,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
+	MemoryBudgetBytes *uint64                `protobuf:"varint,3,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3,oneof" json:"memory_budget_bytes,omitempty"` // 0: it follows the smallest member's memory
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8436,7 +8741,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8449,7 +8754,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -8466,17 +8771,25 @@ func (x *SettingsRequest) GetIdempotencyKey() string {
 	return ""
 }
 
+func (x *SettingsRequest) GetMemoryBudgetBytes() uint64 {
+	if x != nil && x.MemoryBudgetBytes != nil {
+		return *x.MemoryBudgetBytes
+	}
+	return 0
+}
+
 type SettingsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	GraceMs       int64                  `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
 	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
+	Memory        *MemoryBudget          `protobuf:"bytes,3,opt,name=memory,proto3" json:"memory,omitempty"` // unset below feature level 3
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8488,7 +8801,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8501,7 +8814,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -8518,6 +8831,13 @@ func (x *SettingsResponse) GetLevel() uint32 {
 	return 0
 }
 
+func (x *SettingsResponse) GetMemory() *MemoryBudget {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
 type SnapshotRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -8526,7 +8846,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8538,7 +8858,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8551,7 +8871,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 type SnapshotChunk struct {
@@ -8565,7 +8885,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8577,7 +8897,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8590,7 +8910,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -8622,7 +8942,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8634,7 +8954,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8647,7 +8967,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 type MembersResponse struct {
@@ -8665,7 +8985,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8677,7 +8997,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8690,7 +9010,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -8753,7 +9073,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8765,7 +9085,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8778,7 +9098,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -8815,7 +9135,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8827,7 +9147,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8840,7 +9160,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -8895,7 +9215,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8907,7 +9227,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8920,7 +9240,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -8997,7 +9317,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9009,7 +9329,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9022,7 +9342,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -9057,7 +9377,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9069,7 +9389,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9082,7 +9402,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -9118,7 +9438,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9130,7 +9450,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9143,7 +9463,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -9185,7 +9505,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9197,7 +9517,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9210,7 +9530,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -9250,7 +9570,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9262,7 +9582,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9275,7 +9595,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -9333,7 +9653,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9345,7 +9665,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9358,7 +9678,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -9405,7 +9725,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9417,7 +9737,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9430,7 +9750,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -9450,7 +9770,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9462,7 +9782,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9475,7 +9795,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -9501,7 +9821,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9513,7 +9833,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9526,7 +9846,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -9546,7 +9866,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9558,7 +9878,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9571,7 +9891,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -9597,7 +9917,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9609,7 +9929,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9622,7 +9942,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -9643,7 +9963,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9655,7 +9975,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9668,7 +9988,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -9700,7 +10020,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9712,7 +10032,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9725,7 +10045,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 type NodeStatusResponse struct {
@@ -9737,7 +10057,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9749,7 +10069,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9762,7 +10082,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -9910,9 +10230,10 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vDesksAnswer\x12\x14\n" +
 	"\x05desks\x18\x01 \x03(\tR\x05desks\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\"\x0f\n" +
-	"\rDescribeQuery\"\f\n" +
+	"\rDescribeQuery\" \n" +
 	"\n" +
-	"StatsQuery\"\r\n" +
+	"StatsQuery\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\bR\x04room\"\r\n" +
 	"\vBoardsQuery\"\x8e\x01\n" +
 	"\tViewQuery\x12\x1c\n" +
 	"\tsubscribe\x18\x01 \x03(\tR\tsubscribe\x12\x16\n" +
@@ -10108,12 +10429,13 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
 	"\n" +
 	"oldest_rev\x18\x03 \x01(\x04R\toldestRev\x12\x19\n" +
-	"\bhas_more\x18\x04 \x01(\bR\ahasMore\"\xd1\x01\n" +
+	"\bhas_more\x18\x04 \x01(\bR\ahasMore\"\xf9\x01\n" +
 	"\x0eDescribeAnswer\x121\n" +
 	"\x04head\x18\x01 \x01(\v2\x1d.raftboard.board.v1.BoardHeadR\x04head\x12;\n" +
 	"\x06counts\x18\x02 \x03(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x16\n" +
 	"\x06digest\x18\x03 \x01(\fR\x06digest\x127\n" +
-	"\bbacklogs\x18\x04 \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"\xd6\x03\n" +
+	"\bbacklogs\x18\x04 \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\x12&\n" +
+	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\"\xad\x04\n" +
 	"\vStatsAnswer\x128\n" +
 	"\bcounters\x18\x01 \x01(\v2\x1c.raftboard.board.v1.CountersR\bcounters\x12C\n" +
 	"\n" +
@@ -10129,7 +10451,25 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06advice\x18\b \x03(\tR\x06advice\x12;\n" +
 	"\n" +
 	"read_pairs\x18\t \x03(\v2\x1c.raftboard.board.v1.ReadPairR\treadPairs\x120\n" +
-	"\x06spaces\x18\x14 \x03(\v2\x18.raftboard.v1.SpaceStatsR\x06spaces\"\x89\x01\n" +
+	"\x06spaces\x18\x14 \x03(\v2\x18.raftboard.v1.SpaceStatsR\x06spaces\x122\n" +
+	"\troom_uses\x18\x15 \x03(\v2\x15.raftboard.v1.RoomUseR\broomUses\x12!\n" +
+	"\fmemory_bytes\x18\x16 \x01(\x04R\vmemoryBytes\"\x7f\n" +
+	"\x04Room\x12\x1f\n" +
+	"\vboard_bytes\x18\x01 \x01(\x04R\n" +
+	"boardBytes\x12&\n" +
+	"\fbudget_bytes\x18\x02 \x01(\x04H\x00R\vbudgetBytes\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"item_bytes\x18\x03 \x01(\x04R\titemBytesB\x0f\n" +
+	"\r_budget_bytes\"\xf0\x01\n" +
+	"\aRoomUse\x12\x1c\n" +
+	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x18\n" +
+	"\arecords\x18\x04 \x01(\x04R\arecords\x12\x1f\n" +
+	"\vlargest_key\x18\x05 \x01(\tR\n" +
+	"largestKey\x12*\n" +
+	"\x11largest_key_bytes\x18\x06 \x01(\x04R\x0flargestKeyBytes\x12,\n" +
+	"\x04mode\x18\a \x01(\x0e2\x18.raftboard.board.v1.ModeR\x04mode\"\x89\x01\n" +
 	"\n" +
 	"SpaceStats\x12/\n" +
 	"\x05usage\x18\x01 \x01(\v2\x19.raftboard.board.v1.UsageR\x05usage\x12\x18\n" +
@@ -10152,7 +10492,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04next\x18\x04 \x01(\tR\x04next\"{\n" +
 	"\fBoardsAnswer\x12.\n" +
 	"\x06boards\x18\x01 \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x12;\n" +
-	"\acluster\x18\x02 \x01(\v2!.raftboard.board.v1.ClusterRecordR\acluster\"\x9b\x02\n" +
+	"\acluster\x18\x02 \x01(\v2!.raftboard.board.v1.ClusterRecordR\acluster\"\xbe\x02\n" +
 	"\bBoardRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12 \n" +
@@ -10168,7 +10508,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"oldest_why\x18\t \x01(\tR\toldestWhy\x12\x1b\n" +
 	"\tmax_bytes\x18\n" +
-	" \x01(\x04R\bmaxBytes\"\x8e\x01\n" +
+	" \x01(\x04R\bmaxBytes\x12!\n" +
+	"\fmemory_bytes\x18\v \x01(\x04R\vmemoryBytes\"\x8e\x01\n" +
 	"\n" +
 	"ViewAnswer\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
@@ -10354,7 +10695,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tExportEnd\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05local\x18\x01 \x01(\bR\x05local\"\x9c\x03\n" +
+	"\x05local\x18\x01 \x01(\bR\x05local\"\xd0\x03\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -10368,7 +10709,18 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06voters\x18\t \x01(\rR\x06voters\x12\x19\n" +
 	"\bcan_lose\x18\n" +
 	" \x01(\rR\acanLose\x12.\n" +
-	"\x06boards\x18\v \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\"\x91\a\n" +
+	"\x06boards\x18\v \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x122\n" +
+	"\x06memory\x18\f \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\"\x81\x02\n" +
+	"\fMemoryBudget\x12!\n" +
+	"\fbudget_bytes\x18\x01 \x01(\x04R\vbudgetBytes\x12\x1d\n" +
+	"\n" +
+	"used_bytes\x18\x02 \x01(\x04R\tusedBytes\x12#\n" +
+	"\rreserve_bytes\x18\x03 \x01(\x04R\freserveBytes\x12\x16\n" +
+	"\x06source\x18\x04 \x01(\tR\x06source\x12#\n" +
+	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
+	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
+	"\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xb4\a\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -10401,7 +10753,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\roldest_log_ms\x18\x1b \x01(\x03R\voldestLogMs\x12&\n" +
 	"\x0flast_restore_ms\x18\x1c \x01(\x03R\rlastRestoreMs\x12(\n" +
 	"\x10slowest_store_ms\x18\x1d \x01(\x03R\x0eslowestStoreMs\x12%\n" +
-	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\"\x0e\n" +
+	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\x12!\n" +
+	"\fmemory_bytes\x18\x1f \x01(\x04R\vmemoryBytes\"\x0e\n" +
 	"\fNodesRequest\">\n" +
 	"\rNodesResponse\x12-\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x17.raftboard.v1.NodeStateR\x05nodes\"0\n" +
@@ -10425,14 +10778,17 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0fStepDownRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\"@\n" +
 	"\x10StepDownResponse\x12,\n" +
-	"\x06leader\x18\x01 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\"g\n" +
+	"\x06leader\x18\x01 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\"\xb4\x01\n" +
 	"\x0fSettingsRequest\x12\x1e\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01\x12'\n" +
-	"\x0fidempotency_key\x18\x02 \x01(\tR\x0eidempotencyKeyB\v\n" +
-	"\t_grace_ms\"C\n" +
+	"\x0fidempotency_key\x18\x02 \x01(\tR\x0eidempotencyKey\x123\n" +
+	"\x13memory_budget_bytes\x18\x03 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01B\v\n" +
+	"\t_grace_msB\x16\n" +
+	"\x14_memory_budget_bytes\"w\n" +
 	"\x10SettingsResponse\x12\x19\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03R\agraceMs\x12\x14\n" +
-	"\x05level\x18\x02 \x01(\rR\x05level\"\x11\n" +
+	"\x05level\x18\x02 \x01(\rR\x05level\x122\n" +
+	"\x06memory\x18\x03 \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\"\x11\n" +
 	"\x0fSnapshotRequest\"M\n" +
 	"\rSnapshotChunk\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
@@ -10579,7 +10935,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 123)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -10631,136 +10987,139 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*EventsAnswer)(nil),       // 47: raftboard.v1.EventsAnswer
 	(*DescribeAnswer)(nil),     // 48: raftboard.v1.DescribeAnswer
 	(*StatsAnswer)(nil),        // 49: raftboard.v1.StatsAnswer
-	(*SpaceStats)(nil),         // 50: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 51: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 52: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 53: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 54: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 55: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 56: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 57: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 58: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 59: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 60: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 61: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 62: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 63: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 64: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 65: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 66: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 67: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 68: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 69: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 70: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 71: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 72: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 73: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 74: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 75: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 76: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 77: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 78: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 79: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 80: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 81: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 82: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 83: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 84: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 85: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 86: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 87: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 88: raftboard.v1.StatusResponse
-	(*NodeState)(nil),          // 89: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 90: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 91: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 92: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 93: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 94: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 95: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 96: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 97: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 98: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 99: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 100: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 101: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 102: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 103: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 104: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 105: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 106: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 107: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 108: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 109: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 110: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 111: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 112: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 113: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 114: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 115: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 116: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 117: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 118: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 119: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 120: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 121: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 122: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 123: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 124: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 125: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 126: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 127: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 128: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 129: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 130: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 131: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 132: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 133: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 134: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 135: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 136: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 137: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 138: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 139: raftboard.board.v1.Kind
-	(*pb.Execution)(nil),       // 140: raftboard.board.v1.Execution
-	(*pb.Ended)(nil),           // 141: raftboard.board.v1.Ended
-	(*ProjectAnswer)(nil),      // 142: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 143: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 144: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 145: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 146: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 147: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 148: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 149: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 150: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 151: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 152: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 153: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 154: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 155: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 156: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),         // 157: raftboard.board.v1.ItemStatus
-	(*pb.NamespaceCounts)(nil), // 158: raftboard.board.v1.NamespaceCounts
-	(*pb.Event)(nil),           // 159: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 160: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 161: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 162: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 163: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 164: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 165: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 166: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 167: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 168: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 169: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 170: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 171: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 172: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 173: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 174: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 175: raftboard.board.v1.Actor
+	(*Room)(nil),               // 50: raftboard.v1.Room
+	(*RoomUse)(nil),            // 51: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),         // 52: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),           // 53: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),         // 54: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),       // 55: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),           // 56: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),         // 57: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),      // 58: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),        // 59: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),           // 60: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),        // 61: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),    // 62: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),       // 63: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),       // 64: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),        // 65: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),      // 66: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),          // 67: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),             // 68: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),          // 69: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),         // 70: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),     // 71: raftboard.v1.SessionRequest
+	(*Cancel)(nil),             // 72: raftboard.v1.Cancel
+	(*SessionResponse)(nil),    // 73: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),            // 74: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),       // 75: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),      // 76: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),     // 77: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),    // 78: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),        // 79: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),        // 80: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),        // 81: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),         // 82: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),           // 83: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),      // 84: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),     // 85: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),       // 86: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),      // 87: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),          // 88: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),      // 89: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),     // 90: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),       // 91: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),          // 92: raftboard.v1.NodeState
+	(*NodesRequest)(nil),       // 93: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 94: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 95: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 96: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 97: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 98: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 99: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 100: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 101: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 102: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 103: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 104: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 105: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 106: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 107: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 108: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 109: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 110: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 111: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 112: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 113: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 114: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 115: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 116: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 117: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 118: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 119: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 120: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 121: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 122: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 123: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 124: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 125: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 126: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 127: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 128: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 129: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 130: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 131: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 132: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 133: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 134: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 135: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 136: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 137: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 138: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 139: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 140: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 141: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 142: raftboard.board.v1.Kind
+	(*pb.Execution)(nil),       // 143: raftboard.board.v1.Execution
+	(*pb.Ended)(nil),           // 144: raftboard.board.v1.Ended
+	(*ProjectAnswer)(nil),      // 145: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 146: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 147: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 148: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 149: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 150: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 151: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 152: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 153: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 154: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 155: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 156: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 157: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 158: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 159: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),         // 160: raftboard.board.v1.ItemStatus
+	(*pb.NamespaceCounts)(nil), // 161: raftboard.board.v1.NamespaceCounts
+	(*pb.Event)(nil),           // 162: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 163: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 164: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 165: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 166: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),           // 167: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 168: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 169: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 170: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 171: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 172: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 173: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 174: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 175: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 176: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 177: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 178: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	125, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	126, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	128, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	129, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -10788,26 +11147,26 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	31,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	35,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	33,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	127, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	128, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	129, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	130, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	131, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	132, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	133, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	134, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	135, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	136, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	130, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	131, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	132, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	133, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	134, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	135, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	136, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	137, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	138, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	139, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	17,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	137, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	138, // 41: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	139, // 42: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	140, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	141, // 41: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	142, // 42: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	16,  // 43: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	43,  // 44: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	140, // 45: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	126, // 46: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	143, // 45: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	129, // 46: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	2,   // 47: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	141, // 48: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	144, // 48: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	37,  // 49: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	38,  // 50: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	40,  // 51: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
@@ -10816,188 +11175,193 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	47,  // 54: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
 	48,  // 55: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
 	49,  // 56: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	53,  // 57: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	68,  // 58: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	55,  // 59: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	57,  // 60: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	56,  // 61: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	64,  // 62: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	65,  // 63: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	52,  // 64: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	55,  // 57: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	70,  // 58: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	57,  // 59: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	59,  // 60: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	58,  // 61: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	66,  // 62: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	67,  // 63: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	54,  // 64: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
 	44,  // 65: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
 	45,  // 66: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
 	15,  // 67: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	59,  // 68: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	62,  // 69: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	60,  // 70: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	61,  // 71: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	63,  // 72: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	61,  // 68: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	64,  // 69: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	62,  // 70: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	63,  // 71: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	65,  // 72: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	34,  // 73: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	142, // 74: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	143, // 75: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	144, // 76: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	145, // 77: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	146, // 78: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	147, // 79: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	148, // 80: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	149, // 81: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	150, // 82: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	151, // 83: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	145, // 74: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	146, // 75: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	147, // 76: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	148, // 77: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	149, // 78: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	150, // 79: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	151, // 80: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	152, // 81: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	153, // 82: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	154, // 83: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	18,  // 84: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	152, // 85: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	153, // 86: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	154, // 87: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	155, // 88: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	156, // 89: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	153, // 90: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	156, // 91: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	155, // 85: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	156, // 86: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	157, // 87: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	158, // 88: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	159, // 89: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	156, // 90: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	159, // 91: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	39,  // 92: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	153, // 93: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	154, // 94: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	156, // 95: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	156, // 93: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	157, // 94: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	159, // 95: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	43,  // 96: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	154, // 97: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	157, // 98: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	158, // 99: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	154, // 100: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	157, // 97: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	160, // 98: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	161, // 99: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	157, // 100: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
 	46,  // 101: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	159, // 102: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	160, // 103: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	158, // 104: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	161, // 105: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	162, // 106: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	158, // 107: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	159, // 108: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	163, // 109: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	50,  // 110: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	164, // 111: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 112: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	153, // 113: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	153, // 114: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	51,  // 115: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	54,  // 116: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	165, // 117: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	156, // 118: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	153, // 119: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	156, // 120: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	58,  // 121: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	67,  // 122: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	153, // 123: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	166, // 124: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	167, // 125: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	168, // 126: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	169, // 127: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	59,  // 128: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	170, // 129: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	67,  // 130: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	66,  // 131: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	171, // 132: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	172, // 133: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	154, // 134: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 135: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 136: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	70,  // 137: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	69,  // 138: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 139: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	36,  // 140: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	72,  // 141: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	71,  // 142: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 143: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	139, // 144: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	77,  // 145: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	153, // 146: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	78,  // 147: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	79,  // 148: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	81,  // 149: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	126, // 150: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	73,  // 151: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	74,  // 152: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	80,  // 153: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	159, // 154: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	153, // 155: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	84,  // 156: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	85,  // 157: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	86,  // 158: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	173, // 159: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	165, // 160: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	89,  // 161: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 162: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	54,  // 163: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	89,  // 164: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 165: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	2,   // 166: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	174, // 167: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	175, // 168: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	174, // 169: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	108, // 170: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	174, // 171: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 172: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	174, // 173: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	108, // 174: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	174, // 175: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	174, // 176: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	108, // 177: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	174, // 178: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	125, // 179: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	115, // 180: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	126, // 181: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 182: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	116, // 183: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	126, // 184: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	89,  // 185: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	69,  // 186: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 187: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 188: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	73,  // 189: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	75,  // 190: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	82,  // 191: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	87,  // 192: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	90,  // 193: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	92,  // 194: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	94,  // 195: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	96,  // 196: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	98,  // 197: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	100, // 198: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	102, // 199: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	104, // 200: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	106, // 201: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	109, // 202: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	111, // 203: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	113, // 204: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	115, // 205: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	117, // 206: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	119, // 207: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	123, // 208: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	121, // 209: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	71,  // 210: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 211: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	36,  // 212: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	74,  // 213: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	76,  // 214: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	83,  // 215: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	88,  // 216: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	91,  // 217: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	93,  // 218: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	95,  // 219: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	97,  // 220: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	99,  // 221: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	101, // 222: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	103, // 223: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	105, // 224: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	107, // 225: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	110, // 226: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	112, // 227: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	114, // 228: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	116, // 229: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	118, // 230: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	120, // 231: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	124, // 232: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	122, // 233: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	210, // [210:234] is the sub-list for method output_type
-	186, // [186:210] is the sub-list for method input_type
-	186, // [186:186] is the sub-list for extension type_name
-	186, // [186:186] is the sub-list for extension extendee
-	0,   // [0:186] is the sub-list for field type_name
+	162, // 102: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	163, // 103: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	161, // 104: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	164, // 105: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	50,  // 106: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	165, // 107: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	161, // 108: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	162, // 109: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	166, // 110: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	52,  // 111: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	51,  // 112: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	158, // 113: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	167, // 114: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 115: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	156, // 116: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	156, // 117: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	53,  // 118: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	56,  // 119: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	168, // 120: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	159, // 121: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	156, // 122: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	159, // 123: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	60,  // 124: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	69,  // 125: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	156, // 126: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	169, // 127: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	170, // 128: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	171, // 129: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	172, // 130: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	61,  // 131: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	173, // 132: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	69,  // 133: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	68,  // 134: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	174, // 135: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	175, // 136: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	157, // 137: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 138: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 139: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	72,  // 140: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	71,  // 141: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 142: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	36,  // 143: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	74,  // 144: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	73,  // 145: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 146: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	142, // 147: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	79,  // 148: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	156, // 149: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	80,  // 150: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	81,  // 151: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	83,  // 152: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	129, // 153: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	75,  // 154: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	76,  // 155: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	82,  // 156: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	162, // 157: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	156, // 158: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	86,  // 159: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	87,  // 160: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	88,  // 161: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	176, // 162: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	168, // 163: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	92,  // 164: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 165: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	56,  // 166: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	91,  // 167: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	92,  // 168: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 169: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	91,  // 170: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 171: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	177, // 172: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	178, // 173: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	177, // 174: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	111, // 175: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	177, // 176: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 177: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	177, // 178: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	111, // 179: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	177, // 180: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	177, // 181: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	111, // 182: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	177, // 183: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	128, // 184: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	118, // 185: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	129, // 186: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 187: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	119, // 188: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	129, // 189: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	92,  // 190: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	71,  // 191: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 192: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 193: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	75,  // 194: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	77,  // 195: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	84,  // 196: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	89,  // 197: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	93,  // 198: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	95,  // 199: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	97,  // 200: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	99,  // 201: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	101, // 202: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	103, // 203: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	105, // 204: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	107, // 205: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	109, // 206: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	112, // 207: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	114, // 208: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	116, // 209: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	118, // 210: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	120, // 211: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	122, // 212: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	126, // 213: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	124, // 214: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	73,  // 215: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 216: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	36,  // 217: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	76,  // 218: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	78,  // 219: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	85,  // 220: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	90,  // 221: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	94,  // 222: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	96,  // 223: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	98,  // 224: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	100, // 225: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	102, // 226: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	104, // 227: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	106, // 228: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	108, // 229: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	110, // 230: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	113, // 231: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	115, // 232: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	117, // 233: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	119, // 234: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	121, // 235: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	123, // 236: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	127, // 237: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	125, // 238: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	215, // [215:239] is the sub-list for method output_type
+	191, // [191:215] is the sub-list for method input_type
+	191, // [191:191] is the sub-list for extension type_name
+	191, // [191:191] is the sub-list for extension extendee
+	0,   // [0:191] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -11086,22 +11450,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Desks)(nil),
 		(*ReadResponse_Members)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[67].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[48].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[69].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[69].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[73].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[72].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -11109,19 +11474,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[81].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[83].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[103].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   123,
+			NumMessages:   126,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
