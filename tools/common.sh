@@ -1,13 +1,15 @@
 # Shared by the scripts of this directory, which source it from the root of the repository.
 
-# The released commit. Its programs and data must keep working, and lint begins after it.
-released=0e6eedc
+# The released commits, oldest first. Their programs and data must keep working, and lint begins after the first.
+releases=(0e6eedc c093288)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/raftboard-tools
 
-if ! git cat-file -e "$released^{commit}" 2>/dev/null; then
-  echo "commit $released is not in this clone: run git fetch --unshallow" >&2
-  exit 1
-fi
+for release in "${releases[@]}"; do
+  if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
+    echo "commit $release is not in this clone: run git fetch --unshallow" >&2
+    exit 1
+  fi
+done
 
 # go_tool NAME VERSION PACKAGE builds a program once and puts it on PATH.
 go_tool() {

@@ -1,31 +1,62 @@
 #!/usr/bin/env bash
-# Checks this tree against the released commit, which it builds from git history (docs/upgrade.md).
+# Checks this tree against each release in tools/common.sh, which it builds from git history (docs/upgrade.md).
 #   tools/compat.sh                 everything
 #   tools/compat.sh api             only the Go API and the protocol
-#   tools/compat.sh test [FLAGS]    only data, logs, upgrade and clients; FLAGS go to go test
-#   tools/compat.sh binary          prints the path of the released binary
+#   tools/compat.sh logs [FLAGS]    only the replay of logs; FLAGS go to go test
+#   tools/compat.sh test [FLAGS]    only data, backups, the upgrade and clients; FLAGS go to go test
+#   tools/compat.sh binary          prints the path of each released binary, oldest first
+# RELEASE=COMMIT leaves out the other releases.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
 
-# The path stays the same between runs, because it is a part of the keys of Go's build cache.
-old=$cache/released-$released
-if [ ! -d "$old" ]; then
-  mkdir -p "$cache"
-  unpacked=$(mktemp -d "$old.XXXXXX")
-  git archive "$released" | tar -x -C "$unpacked"
-  if [ -d "$old" ]; then rm -r "$unpacked"; else mv "$unpacked" "$old"; fi
-fi
+testdata=deploy/internal/compat/testdata
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# build_released builds once. The rename keeps a concurrent run from seeing half a file.
-build_released() {
-  if [ ! -x "$old.bin" ]; then
-    go build -C "$old" -buildvcs=false -o "$old.bin.$$" ./cmd/raftboard
-    mv "$old.bin.$$" "$old.bin"
-  fi
+# once PATH COMMAND... has COMMAND make the file or directory that its last argument names, and keeps that as PATH.
+once() {
+  mkdir -p "$cache"
+  (
+    flock 9
+    [ ! -e "$1" ] || exit 0
+    rm -rf "$1.part"
+    "${@:2}" "$1.part"
+    mv "$1.part" "$1"
+  ) 9>"$1.lock"
 }
+
+checksum() { find "$@" -type f | LC_ALL=C sort | xargs tail -n +1 | cksum | cut -d' ' -f1; }
+
+# unpack DIR makes the tree of the release. It gets the overlays of itself and of earlier releases, and then
+# the edits of itself and of later ones.
+unpack() {
+  local other
+  mkdir "$1"
+  git archive "$release" | tar -x -C "$1"
+  [ -e "$1/cmd/raftboard/ports_test.go" ] || cp cmd/raftboard/ports_test.go "$1/cmd/raftboard"
+  for other in "${releases[@]:0:index+1}"; do
+    [ ! -d "$testdata/overlay/$other" ] || cp -R "$testdata/overlay/$other/." "$1"
+  done
+  for other in "${releases[@]:index}"; do
+    edit "$other/scripts.sed" "$1"/cmd/raftboard/testdata/script/*.txtar
+    edit "$other/go.sed" "$1"/cmd/raftboard/*_test.go
+    edit "$other/python.sed" "$1"/client/python/tests/*.py
+  done
+}
+
+edit() {
+  if [ -e "$testdata/edits/$1" ] && [ -e "$2" ]; then sed -i.orig -f "$testdata/edits/$1" "${@:2}"; fi
+}
+
+build() { go build -C "$old" -buildvcs=false -o "$1" ./cmd/raftboard; }
+
+record() {
+  mkdir "$1"
+  COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off ./fsm -run '^TestCompatRecords' -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
+}
+
+describe_api() { (cd "$old" && apidiff -m -w "$1" raftboard); }
 
 check_api() {
   packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf
@@ -33,35 +64,48 @@ check_api() {
   buf breaking --against "$old" --config '{"version":"v2","modules":[{"path":".","excludes":["tools"]}],"breaking":{"use":["FILE"]}}'
 
   go_tool apidiff 0.0.0-20261014143641-f0251eb4aa3e golang.org/x/exp/cmd/apidiff
-  (cd "$old" && apidiff -m -w "$scratch/old.api" raftboard)
-  apidiff -m -incompatible "$scratch/old.api" raftboard >"$scratch/changes"
+  describe_api "$scratch/old.api"
+  [ -e "$scratch/new.api" ] || apidiff -m -w "$scratch/new.api" raftboard
+  apidiff -m -incompatible "$scratch/old.api" "$scratch/new.api" >"$scratch/changes"
   # apidiff exits with 0 whatever it finds. MaxLevel is meant to rise.
-  if grep -v '^- \./fsm\.MaxLevel: value changed' "$scratch/changes"; then
-    echo "these changes break programs written against $released: keep the old names and add new ones beside them" >&2
+  if grep -vE '^- \./fsm(/pb)?\.MaxLevel: value changed' "$scratch/changes"; then
+    echo "these changes break programs written against $release: keep the old names and add new ones beside them" >&2
     exit 1
   fi
-  echo "the Go API and the protocol are compatible with $released"
+  echo "the Go API and the protocol are compatible with $release"
+}
+
+check_logs() {
+  local recordings
+  recordings=$cache/logs-$release-$(checksum "$testdata"/overlay/*/fsm)
+  once "$recordings" record
+  COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 ./deploy/internal/compat/logs "$@"
 }
 
 check_behaviour() {
-  git archive "$released" cmd/raftboard/{testdata/script,main_test.go,examples_test.go} | tar -x -C "$old"
-  # The released scripts pick ports that the kernel may give to another socket before they listen.
-  cp cmd/raftboard/ports_test.go "$old/cmd/raftboard"
-  sed -i.orig 's/freeAddr(ts)/unusedAddr()/' "$old/cmd/raftboard/main_test.go"
-  sed -i.orig -f deploy/internal/compat/testdata/scripts.sed "$old"/cmd/raftboard/testdata/script/*.txtar
-  # ^N is a citation, so the room's decision also rests on the three messages that its supporters name.
-  sed -i.orig 's/rests on \[56\] records/rests on [89] records/' "$old/cmd/raftboard/examples_test.go"
-  cp -R deploy/internal/compat/testdata/overlay/. "$old"
-  build_released
-  go build -o "$scratch/new" ./cmd/raftboard
-  COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$old.bin COMPAT_NEW_BINARY=$scratch/new \
+  once "$binary" build
+  [ -e "$scratch/new" ] || go build -o "$scratch/new" ./cmd/raftboard
+  COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$binary COMPAT_NEW_BINARY=$scratch/new \
+    COMPAT_OLD_LEVEL=$(git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4) \
     go test -vet=off -tags compat -count 1 ./deploy/internal/compat "$@"
 }
 
-case ${1:-all} in
-  api) check_api ;;
-  test) check_behaviour "${@:2}" ;;
-  binary) build_released; echo "$old.bin" ;;
-  all) check_api; check_behaviour ;;
-  *) echo "usage: tools/compat.sh [api | binary | test [FLAGS]]" >&2; exit 2 ;;
-esac
+if [[ ! ${1:-all} =~ ^(all|api|logs|test|binary)$ || " ${releases[*]} " != *" ${RELEASE:-${releases[0]}} "* ]]; then
+  echo "usage: [RELEASE=COMMIT] tools/compat.sh [api | binary | logs [FLAGS] | test [FLAGS]]; the releases are ${releases[*]}" >&2
+  exit 2
+fi
+for index in "${!releases[@]}"; do
+  release=${releases[index]}
+  [ "$release" = "${RELEASE:-$release}" ] || continue
+  echo "-- against $release (${SECONDS}s)" >&2
+  old=$cache/tree-$release-$(checksum "$testdata" cmd/raftboard/ports_test.go)
+  binary=$cache/released-$release.bin
+  once "$old" unpack
+  case ${1:-all} in
+    api) check_api ;;
+    logs) check_logs "${@:2}" ;;
+    test) check_behaviour "${@:2}" ;;
+    binary) once "$binary" build; echo "$binary" ;;
+    all) check_api; check_logs; check_behaviour ;;
+  esac
+done

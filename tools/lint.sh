@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs golangci-lint's standard linters on the lines that are newer than the released commit.
+# Runs golangci-lint's standard linters on the lines that are newer than the first release.
 #   tools/lint.sh              everything, with tests and files behind build tags
 #   tools/lint.sh ./client     only these packages
 set -euo pipefail
@@ -9,11 +9,11 @@ packaged_tool golangci-lint 2.12.2 github.com/golangci/golangci-lint/v2/cmd/gola
 
 status=0
 lint() {
-  golangci-lint run --no-config --default standard --new-from-rev "$released" --allow-serial-runners \
+  golangci-lint run --no-config --default standard --new-from-rev "${releases[0]}" --allow-serial-runners \
     --max-issues-per-linter 0 --max-same-issues 0 "$@" || status=1
 }
 changed() {
-  git diff --name-only --diff-filter=d "$released" -- "$@"
+  git diff --name-only --diff-filter=d "${releases[0]}" -- "$@"
   git ls-files --others --exclude-standard -- "$@"
 }
 

@@ -13,33 +13,64 @@ import (
 	"pgregory.net/rapid"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
-// recording mirrors the type of that name in the package compat of the new tree.
+// recording mirrors the type of that name in the package logs of the new tree.
 type recording struct {
 	Log           []*raft.Log
 	Results       [][]byte
+	Served        [][][]byte
 	Digests       [][16]byte
 	Halfway, Last []byte
 }
 
-// TestRecord writes what the released state machine makes of its scripts and random generators.
-func TestRecord(t *testing.T) {
+// TestCompatRecordsScriptsAndModels writes what the released state machine makes of its scripts and random generators.
+func TestCompatRecordsScriptsAndModels(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	check(t, err)
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		check(t, err)
-		record(t, "script-"+filepath.Base(path), run(t, string(text), 1).log)
+		log := run(t, string(text), 1).log
+		record(t, "script-"+filepath.Base(path), log)
+		// Most scripts stay at level 1.
+		if MaxLevel > 1 && !bytes.Contains(text, []byte(fmt.Sprint("@0s system level ", MaxLevel))) {
+			record(t, "raised-script-"+filepath.Base(path), raised(t, log, 1))
+		}
 	}
 	n := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newModelRun(rt)
 		rt.Repeat(m.actions())
 		n++
-		record(t, fmt.Sprint("model-", n), m.log)
-		record(t, fmt.Sprint("arbitrary-", n), arbitraryLog(rt))
+		for kind, log := range map[string][]*raft.Log{"model-": m.log, "arbitrary-": arbitraryLog(rt)} {
+			if MaxLevel > 1 { // every fourth log lives through the rise
+				log = raised(t, log, max(1, len(log)/2*(n%4/3)))
+			}
+			record(t, fmt.Sprint(kind, n), log)
+		}
 	})
+}
+
+// raised returns the log with an entry that raises the level to the release's own, after its first n entries.
+func raised(t *testing.T, log []*raft.Log, n int) (out []*raft.Log) {
+	add := func(entry *raft.Log, batch *boardpb.Batch) {
+		out = append(out, &raft.Log{Index: uint64(len(out) + 1), Term: entry.Term, Type: entry.Type, Data: mustMarshal(t, batch)})
+	}
+	for i, entry := range log {
+		batch := &boardpb.Batch{}
+		check(t, proto.Unmarshal(entry.Data, batch))
+		if tick := batch.Commands[0].GetTick(); tick != nil {
+			tick.CheckIndex, tick.CheckDigest = 0, nil // they are those of the other log
+		}
+		add(entry, batch)
+		if i == n-1 {
+			batch.Commands = []*boardpb.Command{{Actor: systemActor(), Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: MaxLevel}}}}
+			add(entry, batch)
+		}
+	}
+	return out
 }
 
 // arbitraryLog holds commands of any shape that a released leader would have proposed.
@@ -70,7 +101,12 @@ func record(t *testing.T, name string, log []*raft.Log) {
 			rec.Log = append(rec.Log, entry)
 		}
 	}
-	machine := New(Options{})
+	var served [][]byte
+	machine := New(Options{Served: func(waits []state.Served) {
+		for _, wait := range waits {
+			served = append(served, mustMarshal(t, wait.R))
+		}
+	}})
 	snapshot := func() []byte {
 		var buf bytes.Buffer
 		check(t, writeView(&buf, machine.View()))
@@ -82,6 +118,7 @@ func record(t *testing.T, name string, log []*raft.Log) {
 		}
 		rec.Results = append(rec.Results, mustMarshal(t, machine.Apply(entry).(*Applied).Results[0]))
 		rec.Digests = append(rec.Digests, machine.View().Digest())
+		rec.Served, served = append(rec.Served, served), nil
 	}
 	rec.Last = snapshot()
 	var buf bytes.Buffer
