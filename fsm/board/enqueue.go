@@ -12,10 +12,25 @@ import (
 // constant: the operation enqueue.
 var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: writers, surface: leaseSurface, flags: alsoKV | says,
 	check: checkEnqueue, reach: enqueueReach, recall: recallTally, apply: Enqueue,
-	keys: func(o *boardpb.Enqueue) []string { return namesOf(o.Items, (*boardpb.Item).GetKey) }})
+	usesLevel3: func(o *boardpb.Enqueue) bool {
+		return o.GetFence() != nil || o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0
+	},
+	keys: func(o *boardpb.Enqueue) []string {
+		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
+	}})
+
+func fenceKey(o *boardpb.Enqueue) []string {
+	if o.GetFence() == nil {
+		return nil
+	}
+	return []string{o.Fence.Key}
+}
 
 // Enqueue posts items with their priorities, delays and prerequisites, all of them or none.
 func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
+	if r := OtherFence(x, o.Fence); r != nil {
+		return r
+	}
 	tally := &boardpb.Tally{}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: tally}
 	reached := backlogProgress(x, o.Backlog)
@@ -152,7 +167,7 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 			return bad("needs", "the items have more than %d needs together; send fewer items at a time", state.MaxEnqueueNeeds)
 		}
 	}
-	return nil
+	return checkRef("fence", o.Fence)
 }
 
 func checkItem(item *boardpb.Item) *boardpb.Result {
@@ -185,6 +200,7 @@ func checkItem(item *boardpb.Item) *boardpb.Result {
 
 // enqueueReach has the keys that an Enqueue writes, needs or cites.
 func enqueueReach(o *boardpb.Enqueue) (want Reach) {
+	want.Keys = fenceKey(o)
 	for _, item := range o.GetItems() {
 		want.Keys = append(withCited(append(want.Keys, item.GetKey()), item), item.GetNeeds()...)
 	}

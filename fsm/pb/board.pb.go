@@ -5915,6 +5915,7 @@ type Enqueue struct {
 	Items         []*Item                `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`                                    // 1 to 256
 	SkipExisting  bool                   `protobuf:"varint,2,opt,name=skip_existing,json=skipExisting,proto3" json:"skip_existing,omitempty"` // leave an item that exists as it is; otherwise it is a conflict
 	Backlog       *Backlog               `protobuf:"bytes,3,opt,name=backlog,proto3" json:"backlog,omitempty"`                                // the items are a part of this longer list
+	Fence         *LeaseRef              `protobuf:"bytes,4,opt,name=fence,proto3" json:"fence,omitempty"`                                    // post only while the caller holds this lease (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5966,6 +5967,13 @@ func (x *Enqueue) GetSkipExisting() bool {
 func (x *Enqueue) GetBacklog() *Backlog {
 	if x != nil {
 		return x.Backlog
+	}
+	return nil
+}
+
+func (x *Enqueue) GetFence() *LeaseRef {
+	if x != nil {
+		return x.Fence
 	}
 	return nil
 }
@@ -6082,11 +6090,14 @@ func (x *Item) GetCites() []string {
 // got. A second run then skips those items, even if they have been finished and purged since. Where done
 // items go by themselves, the board also remembers a complete list, for an hour.
 type Backlog struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                // the same for the same list, for example its hash; at most 64 bytes
-	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`                       // how many items of the list come before these
-	Total         uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                         // the length of the list
-	UntilTMs      int64                  `protobuf:"varint,4,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // in the record: when the board forgets a complete list, or takes an unfinished one as abandoned
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Id       string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                // the same for the same list, for example its hash; at most 64 bytes
+	Offset   uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"`                       // how many items of the list come before these
+	Total    uint64                 `protobuf:"varint,3,opt,name=total,proto3" json:"total,omitempty"`                         // the length of the list
+	UntilTMs int64                  `protobuf:"varint,4,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // in the record: when the board forgets a complete list, or takes an unfinished one as abandoned
+	// In the record, from feature level 3 on. There offset is the first item that the board has not taken.
+	Sent          uint64   `protobuf:"varint,5,opt,name=sent,proto3" json:"sent,omitempty"`              // how far the producer got, if that is beyond offset
+	Skipped       []uint64 `protobuf:"varint,6,rep,packed,name=skipped,proto3" json:"skipped,omitempty"` // pairs of from and below: items before sent that were not posted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6147,6 +6158,20 @@ func (x *Backlog) GetUntilTMs() int64 {
 		return x.UntilTMs
 	}
 	return 0
+}
+
+func (x *Backlog) GetSent() uint64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *Backlog) GetSkipped() []uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return nil
 }
 
 // Purge removes finished items for good, in one bounded step (feature level 2). The answer has a tally.
@@ -10273,6 +10298,128 @@ func (x *Usage) GetBacklogs() []*Backlog {
 	return nil
 }
 
+// Removed counts the items that purge and keep_done have removed from a board (feature level 3).
+type Removed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Groups        []*RemovedGroup        `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`          // at most 64, by segments and then by prefix
+	Incomplete    bool                   `protobuf:"varint,2,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // the board had forgotten keys before it began to count
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Removed) Reset() {
+	*x = Removed{}
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Removed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Removed) ProtoMessage() {}
+
+func (x *Removed) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Removed.ProtoReflect.Descriptor instead.
+func (*Removed) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *Removed) GetGroups() []*RemovedGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *Removed) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+// RemovedGroup counts the removed items whose keys have so many segments and start with a prefix.
+type RemovedGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Segments      uint32                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
+	Prefix        string                 `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Whole         bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"` // the prefix is the whole key
+	Count         uint64                 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemovedGroup) Reset() {
+	*x = RemovedGroup{}
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemovedGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemovedGroup) ProtoMessage() {}
+
+func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
+func (*RemovedGroup) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *RemovedGroup) GetSegments() uint32 {
+	if x != nil {
+		return x.Segments
+	}
+	return 0
+}
+
+func (x *RemovedGroup) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *RemovedGroup) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *RemovedGroup) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // NamespaceCounts are kept, not computed.
 type NamespaceCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10290,7 +10437,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10302,7 +10449,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10315,7 +10462,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -10443,7 +10590,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10455,7 +10602,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10468,7 +10615,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -10901,14 +11048,15 @@ type Tally struct {
 	Purged         uint64                 `protobuf:"varint,5,opt,name=purged,proto3" json:"purged,omitempty"`                                       // items, or archived messages
 	PurgedResults  uint64                 `protobuf:"varint,6,opt,name=purged_results,json=purgedResults,proto3" json:"purged_results,omitempty"`    // keys that held results or partial work
 	PurgedBytes    uint64                 `protobuf:"varint,7,opt,name=purged_bytes,json=purgedBytes,proto3" json:"purged_bytes,omitempty"`
-	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"` // items and results that stay because unfinished items need them
+	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"`     // items and results that stay because unfinished items need them
+	Restored       uint64                 `protobuf:"varint,9,opt,name=restored,proto3" json:"restored,omitempty"` // existing items that had lost their input, and have it again (feature level 3)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10920,7 +11068,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10933,7 +11081,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -10992,6 +11140,13 @@ func (x *Tally) GetNeeded() uint64 {
 	return 0
 }
 
+func (x *Tally) GetRestored() uint64 {
+	if x != nil {
+		return x.Restored
+	}
+	return 0
+}
+
 // Need is an item that a claimed item needed.
 type Need struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11004,7 +11159,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11016,7 +11171,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11029,7 +11184,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Need) GetKey() string {
@@ -11064,7 +11219,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11076,7 +11231,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11089,7 +11244,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -11127,7 +11282,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11139,7 +11294,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11152,7 +11307,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -11229,7 +11384,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11241,7 +11396,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11254,7 +11409,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *BoardHead) GetName() string {
@@ -11483,7 +11638,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11495,7 +11650,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11508,7 +11663,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Execution) GetId() string {
@@ -11573,7 +11728,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11585,7 +11740,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11598,7 +11753,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -11657,7 +11812,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11669,7 +11824,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11682,7 +11837,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -11831,7 +11986,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11843,7 +11998,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11856,7 +12011,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -11898,7 +12053,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11910,7 +12065,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11923,7 +12078,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -11951,7 +12106,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11963,7 +12118,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11976,7 +12131,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -12036,6 +12191,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Member
 	//	*SnapshotRecord_Job
 	//	*SnapshotRecord_ForkSource
+	//	*SnapshotRecord_Spared
+	//	*SnapshotRecord_Removed
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -12044,7 +12201,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12056,7 +12213,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12069,7 +12226,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -12365,6 +12522,24 @@ func (x *SnapshotRecord) GetForkSource() []byte {
 	return nil
 }
 
+func (x *SnapshotRecord) GetSpared() *Entry {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Spared); ok {
+			return x.Spared
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetRemoved() *Removed {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Removed); ok {
+			return x.Removed
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -12500,6 +12675,14 @@ type SnapshotRecord_ForkSource struct {
 	ForkSource []byte `protobuf:"bytes,71,opt,name=fork_source,json=forkSource,proto3,oneof"` // a SnapshotRecord of the board that the Job forks, as it was at the start
 }
 
+type SnapshotRecord_Spared struct {
+	Spared *Entry `protobuf:"bytes,72,opt,name=spared,proto3,oneof"` // a version that its key's history has given up, and that an item still names
+}
+
+type SnapshotRecord_Removed struct {
+	Removed *Removed `protobuf:"bytes,73,opt,name=removed,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -12562,6 +12745,10 @@ func (*SnapshotRecord_Job) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_ForkSource) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_Spared) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Removed) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -12576,7 +12763,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12588,7 +12775,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12601,7 +12788,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Job) GetId() uint64 {
@@ -12645,7 +12832,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12657,7 +12844,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12670,7 +12857,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Floor) GetKey() string {
@@ -12705,7 +12892,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12717,7 +12904,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12730,7 +12917,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -13148,11 +13335,12 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
 	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
-	"\x0e_if_generation\"\x95\x01\n" +
+	"\x0e_if_generation\"\xc9\x01\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
-	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\"\x86\x02\n" +
+	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\x122\n" +
+	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\"\x86\x02\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -13163,13 +13351,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06source\x18\a \x01(\tR\x06source\x12\x18\n" +
 	"\asummary\x18\b \x01(\tR\asummary\x12\x14\n" +
 	"\x05cites\x18\t \x03(\tR\x05citesB\v\n" +
-	"\t_priority\"e\n" +
+	"\t_priority\"\x93\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\x04R\x05total\x12\x1c\n" +
 	"\n" +
-	"until_t_ms\x18\x04 \x01(\x03R\buntilTMs\"\xcd\x01\n" +
+	"until_t_ms\x18\x04 \x01(\x03R\buntilTMs\x12\x12\n" +
+	"\x04sent\x18\x05 \x01(\x04R\x04sent\x12\x18\n" +
+	"\askipped\x18\x06 \x03(\x04R\askipped\"\xcd\x01\n" +
 	"\x05Purge\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\"\n" +
@@ -13636,7 +13826,17 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05heard\x18\x05 \x01(\x04R\x05heard\x12)\n" +
 	"\x10fence_rejections\x18\x06 \x01(\x04R\x0ffenceRejections\x12\x12\n" +
 	"\x04work\x18\a \x03(\x04R\x04work\x127\n" +
-	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"\xcf\x01\n" +
+	"\bbacklogs\x18\b \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\"c\n" +
+	"\aRemoved\x128\n" +
+	"\x06groups\x18\x01 \x03(\v2 .raftboard.board.v1.RemovedGroupR\x06groups\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x02 \x01(\bR\n" +
+	"incomplete\"n\n" +
+	"\fRemovedGroup\x12\x1a\n" +
+	"\bsegments\x18\x01 \x01(\rR\bsegments\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count\"\xcf\x01\n" +
 	"\x0fNamespaceCounts\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x12\n" +
@@ -13721,7 +13921,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\xfc\x01\n" +
+	"_failed_op\"\x98\x02\n" +
 	"\x05Tally\x12\x16\n" +
 	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
@@ -13730,7 +13930,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06purged\x18\x05 \x01(\x04R\x06purged\x12%\n" +
 	"\x0epurged_results\x18\x06 \x01(\x04R\rpurgedResults\x12!\n" +
 	"\fpurged_bytes\x18\a \x01(\x04R\vpurgedBytes\x12\x16\n" +
-	"\x06needed\x18\b \x01(\x04R\x06needed\"O\n" +
+	"\x06needed\x18\b \x01(\x04R\x06needed\x12\x1a\n" +
+	"\brestored\x18\t \x01(\x04R\brestored\"O\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -13833,7 +14034,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xa8\x0e\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x96\x0f\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -13872,7 +14073,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06member\x18? \x01(\v2\x1a.raftboard.board.v1.MemberH\x00R\x06member\x12+\n" +
 	"\x03job\x18F \x01(\v2\x17.raftboard.board.v1.JobH\x00R\x03job\x12!\n" +
 	"\vfork_source\x18G \x01(\fH\x00R\n" +
-	"forkSource\x12\x12\n" +
+	"forkSource\x123\n" +
+	"\x06spared\x18H \x01(\v2\x19.raftboard.board.v1.EntryH\x00R\x06spared\x127\n" +
+	"\aremoved\x18I \x01(\v2\x1b.raftboard.board.v1.RemovedH\x00R\aremoved\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -14127,7 +14330,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 106)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 108)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -14233,51 +14436,53 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*ClusterRecord)(nil),    // 101: raftboard.board.v1.ClusterRecord
 	(*Counters)(nil),         // 102: raftboard.board.v1.Counters
 	(*Usage)(nil),            // 103: raftboard.board.v1.Usage
-	(*NamespaceCounts)(nil),  // 104: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 105: raftboard.board.v1.Result
-	(*Tally)(nil),            // 106: raftboard.board.v1.Tally
-	(*Need)(nil),             // 107: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 108: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 109: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 110: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 111: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 112: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 113: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 114: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 115: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 116: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 117: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 118: raftboard.board.v1.Job
-	(*Floor)(nil),            // 119: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 120: raftboard.board.v1.DigestAt
-	(*Post)(nil),             // 121: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 122: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 123: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 124: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 125: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 126: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 127: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 128: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 129: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 130: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 131: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 132: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 133: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 134: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 135: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 136: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 137: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 138: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 139: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 140: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 141: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 142: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 143: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 144: raftboard.board.v1.Watermark
-	(*File)(nil),             // 145: raftboard.board.v1.File
-	(*FileChange)(nil),       // 146: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 147: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 148: raftboard.board.v1.Member
+	(*Removed)(nil),          // 104: raftboard.board.v1.Removed
+	(*RemovedGroup)(nil),     // 105: raftboard.board.v1.RemovedGroup
+	(*NamespaceCounts)(nil),  // 106: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 107: raftboard.board.v1.Result
+	(*Tally)(nil),            // 108: raftboard.board.v1.Tally
+	(*Need)(nil),             // 109: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 110: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 111: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 112: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 113: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 114: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 115: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 116: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 117: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 118: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 119: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 120: raftboard.board.v1.Job
+	(*Floor)(nil),            // 121: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 122: raftboard.board.v1.DigestAt
+	(*Post)(nil),             // 123: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 124: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 125: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 126: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 127: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 128: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 129: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 130: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 131: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 132: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 133: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 134: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 135: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 136: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 137: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 138: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 139: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 140: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 141: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 142: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 143: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 144: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 145: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 146: raftboard.board.v1.Watermark
+	(*File)(nil),             // 147: raftboard.board.v1.File
+	(*FileChange)(nil),       // 148: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 149: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 150: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -14335,25 +14540,25 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	78,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	79,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	80,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	121, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	122, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	123, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	124, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	125, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	126, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	127, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	128, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	129, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	130, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	131, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	132, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	133, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	134, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	135, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	136, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	137, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	138, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	139, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	123, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	124, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	125, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	126, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	127, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	128, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	129, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	130, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	131, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	132, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	133, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	134, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	135, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	136, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	137, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	138, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	139, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	140, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	141, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	99,  // 74: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	16,  // 75: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	85,  // 76: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
@@ -14374,117 +14579,121 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	60,  // 91: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	61,  // 92: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	76,  // 93: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	121, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	129, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	130, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	131, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	132, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	133, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	134, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	123, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	131, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	132, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	133, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	134, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	135, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	136, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
 	47,  // 101: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	49,  // 102: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	53,  // 103: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	56,  // 104: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
 	66,  // 105: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	67,  // 106: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	4,   // 107: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	70,  // 108: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	71,  // 109: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 110: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 111: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	72,  // 112: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 113: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 114: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	71,  // 115: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 116: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 117: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	84,  // 118: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	140, // 119: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 120: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 121: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	89,  // 122: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	87,  // 123: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 124: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 125: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 126: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	92,  // 127: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	5,   // 128: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 129: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	94,  // 130: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 131: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 132: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	137, // 133: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	10,  // 134: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 135: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 136: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 137: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 138: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 139: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	100, // 140: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	99,  // 141: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 142: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	67,  // 143: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	10,  // 144: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 145: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	92,  // 146: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	104, // 147: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	94,  // 148: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	108, // 149: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	105, // 150: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 151: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	106, // 152: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	107, // 153: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	94,  // 154: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 155: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	141, // 156: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 157: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 158: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	101, // 159: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	85,  // 160: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	102, // 161: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	142, // 162: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	81,  // 163: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 164: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 165: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 166: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	116, // 167: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	110, // 168: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	86,  // 169: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	93,  // 170: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	95,  // 171: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	97,  // 172: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	98,  // 173: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	115, // 174: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	120, // 175: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	114, // 176: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	87,  // 177: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	88,  // 178: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	90,  // 179: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	103, // 180: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	119, // 181: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 182: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	81,  // 183: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 184: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	83,  // 185: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	113, // 186: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	112, // 187: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	81,  // 188: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	111, // 189: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	96,  // 190: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	143, // 191: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	144, // 192: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	145, // 193: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	146, // 194: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	147, // 195: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	148, // 196: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	118, // 197: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	19,  // 198: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	101, // 199: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	200, // [200:200] is the sub-list for method output_type
-	200, // [200:200] is the sub-list for method input_type
-	200, // [200:200] is the sub-list for extension type_name
-	200, // [200:200] is the sub-list for extension extendee
-	0,   // [0:200] is the sub-list for field type_name
+	41,  // 107: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	4,   // 108: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	70,  // 109: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	71,  // 110: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 111: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 112: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	72,  // 113: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 114: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 115: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	71,  // 116: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	72,  // 117: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 118: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	84,  // 119: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	142, // 120: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 121: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 122: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	89,  // 123: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	87,  // 124: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 125: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 126: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 127: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	92,  // 128: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	5,   // 129: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 130: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	94,  // 131: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 132: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 133: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	139, // 134: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	10,  // 135: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 136: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 137: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 138: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 139: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 140: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	100, // 141: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	99,  // 142: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 143: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	67,  // 144: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	105, // 145: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	10,  // 146: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 147: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	92,  // 148: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	106, // 149: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	94,  // 150: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	110, // 151: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	107, // 152: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 153: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	108, // 154: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	109, // 155: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	94,  // 156: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 157: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	143, // 158: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 159: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 160: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	101, // 161: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	85,  // 162: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	102, // 163: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	144, // 164: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	81,  // 165: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 166: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 167: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 168: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	118, // 169: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	112, // 170: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	86,  // 171: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	93,  // 172: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	95,  // 173: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	97,  // 174: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	98,  // 175: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	117, // 176: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	122, // 177: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	116, // 178: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	87,  // 179: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	88,  // 180: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	90,  // 181: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	103, // 182: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	121, // 183: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 184: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	81,  // 185: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 186: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	83,  // 187: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	115, // 188: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	114, // 189: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	81,  // 190: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	113, // 191: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	96,  // 192: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	145, // 193: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	146, // 194: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	147, // 195: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	148, // 196: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	149, // 197: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	150, // 198: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	120, // 199: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	86,  // 200: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	104, // 201: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	19,  // 202: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	101, // 203: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	204, // [204:204] is the sub-list for method output_type
+	204, // [204:204] is the sub-list for method input_type
+	204, // [204:204] is the sub-list for extension type_name
+	204, // [204:204] is the sub-list for extension extendee
+	0,   // [0:204] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -14602,8 +14811,8 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[90].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[102].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[92].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[104].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -14635,6 +14844,8 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_Member)(nil),
 		(*SnapshotRecord_Job)(nil),
 		(*SnapshotRecord_ForkSource)(nil),
+		(*SnapshotRecord_Spared)(nil),
+		(*SnapshotRecord_Removed)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -14642,7 +14853,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   106,
+			NumMessages:   108,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

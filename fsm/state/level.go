@@ -60,17 +60,24 @@ func isLevel2Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel3Field lists the fields of stored records that feature level 2 does not have.
 func isLevel3Field(d protoreflect.FieldDescriptor) bool {
+	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
+		return false // its field note has a number above those of the arms
+	}
 	first, extended := firstLevel3Field[d.ContainingMessage().Name()]
 	return extended && d.Number() >= first
 }
 
 // constant: for each stored message that feature level 3 extends, the number of the first field that it adds.
 var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
-	"ClusterRecord": 12,
-	"Node":          9,
-	"Claim":         7,
-	"ClaimNext":     6,
-	"Lease":         36,
+	"Backlog":        5,
+	"Enqueue":        4,
+	"Tally":          9,
+	"SnapshotRecord": 72,
+	"ClusterRecord":  12,
+	"Node":           9,
+	"Claim":          7,
+	"ClaimNext":      6,
+	"Lease":          36,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -1497,8 +1497,10 @@ func (x *QueueQuery) GetPattern() string {
 type ResultsQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"` // 200, at most 1000
 	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	Unfinished    bool                   `protobuf:"varint,4,opt,name=unfinished,proto3" json:"unfinished,omitempty"` // also the items that are not done
+	Keys          []string               `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`              // only these items of the pattern: at most 1000, ascending
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1552,6 +1554,20 @@ func (x *ResultsQuery) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *ResultsQuery) GetUnfinished() bool {
+	if x != nil {
+		return x.Unfinished
+	}
+	return false
+}
+
+func (x *ResultsQuery) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // SearchQuery finds keys and items, in the order of their keys. An empty field does not restrict.
@@ -4191,7 +4207,9 @@ func (x *QueueAnswer) GetParked() []*pb.Lease {
 type ResultsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*ItemResult          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`          // go on after it, also from an empty page
+	Detailed      bool                   `protobuf:"varint,3,opt,name=detailed,proto3" json:"detailed,omitempty"` // the node knows unfinished, keys, and the fields of ItemResult from posted_pos on
+	Removed       *RemovedCount          `protobuf:"bytes,4,opt,name=removed,proto3" json:"removed,omitempty"`    // of the whole pattern; an older node leaves it out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4240,25 +4258,107 @@ func (x *ResultsAnswer) GetNext() string {
 	return ""
 }
 
-type ItemResult struct {
+func (x *ResultsAnswer) GetDetailed() bool {
+	if x != nil {
+		return x.Detailed
+	}
+	return false
+}
+
+func (x *ResultsAnswer) GetRemoved() *RemovedCount {
+	if x != nil {
+		return x.Removed
+	}
+	return nil
+}
+
+// RemovedCount is how many items of a pattern purge and keep_done have removed in the life of the board.
+// It is exact if the two bounds are equal and incomplete is false.
+type RemovedCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Input         []byte                 `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`   // the value that was posted
-	Result        []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // empty: it was completed without one, or result_gone
-	ResultRef     string                 `protobuf:"bytes,4,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`
-	InputGone     bool                   `protobuf:"varint,5,opt,name=input_gone,json=inputGone,proto3" json:"input_gone,omitempty"` // the board no longer has that version
-	ResultGone    bool                   `protobuf:"varint,6,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
-	Worker        string                 `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
-	Attempts      uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	DoneWallMs    int64                  `protobuf:"varint,9,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
-	WorkMs        int64                  `protobuf:"varint,10,opt,name=work_ms,json=workMs,proto3" json:"work_ms,omitempty"` // from the last claim to the completion
+	AtLeast       uint64                 `protobuf:"varint,1,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
+	AtMost        uint64                 `protobuf:"varint,2,opt,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`
+	Incomplete    bool                   `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // more may have been removed below feature level 3, where nobody counted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
+func (x *RemovedCount) Reset() {
+	*x = RemovedCount{}
+	mi := &file_transport_pb_service_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemovedCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemovedCount) ProtoMessage() {}
+
+func (x *RemovedCount) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
+func (*RemovedCount) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *RemovedCount) GetAtLeast() uint64 {
+	if x != nil {
+		return x.AtLeast
+	}
+	return 0
+}
+
+func (x *RemovedCount) GetAtMost() uint64 {
+	if x != nil {
+		return x.AtMost
+	}
+	return 0
+}
+
+func (x *RemovedCount) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+type ItemResult struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Key            string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Input          []byte                 `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`   // the value that was posted
+	Result         []byte                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // empty: it was completed without one, or result_gone
+	ResultRef      string                 `protobuf:"bytes,4,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"`
+	InputGone      bool                   `protobuf:"varint,5,opt,name=input_gone,json=inputGone,proto3" json:"input_gone,omitempty"` // the board no longer has that version
+	ResultGone     bool                   `protobuf:"varint,6,opt,name=result_gone,json=resultGone,proto3" json:"result_gone,omitempty"`
+	Worker         string                 `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
+	Attempts       uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	DoneWallMs     int64                  `protobuf:"varint,9,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
+	WorkMs         int64                  `protobuf:"varint,10,opt,name=work_ms,json=workMs,proto3" json:"work_ms,omitempty"`          // from the last claim to the completion
+	PostedPos      uint64                 `protobuf:"varint,11,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // its place in the order of posting; 0: it was posted at feature level 1, or never
+	Status         pb.ItemStatus          `protobuf:"varint,12,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
+	Reason         string                 `protobuf:"bytes,13,opt,name=reason,proto3" json:"reason,omitempty"` // why its last attempt failed, or why it is parked
+	Generation     uint64                 `protobuf:"varint,14,opt,name=generation,proto3" json:"generation,omitempty"`
+	BlockedBy      []string               `protobuf:"bytes,15,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`                 // the first three items that it still needs
+	ResultWithheld bool                   `protobuf:"varint,16,opt,name=result_withheld,json=resultWithheld,proto3" json:"result_withheld,omitempty"` // the result is stored under a key that the caller's credential does not reach
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4270,7 +4370,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4283,7 +4383,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -4356,6 +4456,48 @@ func (x *ItemResult) GetWorkMs() int64 {
 	return 0
 }
 
+func (x *ItemResult) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
+func (x *ItemResult) GetStatus() pb.ItemStatus {
+	if x != nil {
+		return x.Status
+	}
+	return pb.ItemStatus(0)
+}
+
+func (x *ItemResult) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ItemResult) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *ItemResult) GetBlockedBy() []string {
+	if x != nil {
+		return x.BlockedBy
+	}
+	return nil
+}
+
+func (x *ItemResult) GetResultWithheld() bool {
+	if x != nil {
+		return x.ResultWithheld
+	}
+	return false
+}
+
 type EventsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Events        []*pb.Event            `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -4368,7 +4510,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4380,7 +4522,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +4535,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -4437,7 +4579,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4449,7 +4591,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4462,7 +4604,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -4520,7 +4662,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +4674,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +4687,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -4645,7 +4787,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4657,7 +4799,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +4812,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -4710,7 +4852,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4722,7 +4864,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4735,7 +4877,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -4799,7 +4941,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +4953,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +4966,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -4869,7 +5011,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +5023,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +5036,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -4951,7 +5093,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4963,7 +5105,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4976,7 +5118,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -5017,7 +5159,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5029,7 +5171,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5042,7 +5184,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -5078,7 +5220,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5090,7 +5232,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5103,7 +5245,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *BoardRow) GetName() string {
@@ -5196,7 +5338,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5208,7 +5350,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5221,7 +5363,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -5288,7 +5430,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5300,7 +5442,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5313,7 +5455,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -5464,7 +5606,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5476,7 +5618,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5489,7 +5631,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -5547,7 +5689,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5559,7 +5701,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5572,7 +5714,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -5626,7 +5768,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5638,7 +5780,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5651,7 +5793,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -5714,7 +5856,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5726,7 +5868,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5739,7 +5881,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -5781,7 +5923,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5793,7 +5935,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5806,7 +5948,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -5882,7 +6024,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5894,7 +6036,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5907,7 +6049,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -5935,7 +6077,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5947,7 +6089,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5960,7 +6102,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -5998,7 +6140,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6010,7 +6152,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6023,7 +6165,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -6064,7 +6206,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6076,7 +6218,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6089,7 +6231,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -6113,7 +6255,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6125,7 +6267,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6138,7 +6280,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -6193,7 +6335,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6205,7 +6347,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6218,7 +6360,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -6246,7 +6388,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +6400,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +6413,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -6313,7 +6455,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6467,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6480,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -6433,7 +6575,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6445,7 +6587,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6458,7 +6600,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 type SessionResponse struct {
@@ -6480,7 +6622,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6492,7 +6634,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6505,7 +6647,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -6595,7 +6737,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6749,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6762,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -6658,7 +6800,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6812,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6825,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -6809,7 +6951,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6821,7 +6963,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6834,7 +6976,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -6958,7 +7100,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6970,7 +7112,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6983,7 +7125,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -7011,7 +7153,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7023,7 +7165,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7036,7 +7178,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -7066,7 +7208,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7078,7 +7220,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7091,7 +7233,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -7131,7 +7273,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7143,7 +7285,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7156,7 +7298,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -7175,7 +7317,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7187,7 +7329,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7200,7 +7342,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -7221,7 +7363,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7233,7 +7375,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7246,7 +7388,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -7279,7 +7421,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7291,7 +7433,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7304,7 +7446,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -7324,7 +7466,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +7478,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +7491,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -7381,7 +7523,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7393,7 +7535,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7406,7 +7548,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -7480,7 +7622,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7492,7 +7634,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7505,7 +7647,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -7566,7 +7708,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7578,7 +7720,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7591,7 +7733,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -7610,7 +7752,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7622,7 +7764,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7635,7 +7777,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -7654,7 +7796,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7666,7 +7808,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7679,7 +7821,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -7709,7 +7851,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7721,7 +7863,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7734,7 +7876,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -7837,7 +7979,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7849,7 +7991,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7862,7 +8004,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -7953,7 +8095,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7965,7 +8107,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7978,7 +8120,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *NodeState) GetId() string {
@@ -8206,7 +8348,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8218,7 +8360,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8231,7 +8373,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 type NodesResponse struct {
@@ -8243,7 +8385,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8255,7 +8397,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8268,7 +8410,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -8287,7 +8429,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8299,7 +8441,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8312,7 +8454,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AddRequest) GetName() string {
@@ -8331,7 +8473,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8343,7 +8485,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8356,7 +8498,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -8375,7 +8517,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8387,7 +8529,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8400,7 +8542,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -8419,7 +8561,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8431,7 +8573,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8444,7 +8586,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -8463,7 +8605,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8475,7 +8617,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8488,7 +8630,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -8507,7 +8649,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8519,7 +8661,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8532,7 +8674,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -8551,7 +8693,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8563,7 +8705,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8576,7 +8718,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -8595,7 +8737,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8607,7 +8749,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8620,7 +8762,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -8639,7 +8781,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8651,7 +8793,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8664,7 +8806,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -8683,7 +8825,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8695,7 +8837,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8708,7 +8850,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -8729,7 +8871,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8741,7 +8883,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8754,7 +8896,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -8789,7 +8931,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8801,7 +8943,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8814,7 +8956,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -8846,7 +8988,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8858,7 +9000,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8871,7 +9013,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 type SnapshotChunk struct {
@@ -8885,7 +9027,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8897,7 +9039,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8910,7 +9052,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -8942,7 +9084,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8954,7 +9096,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8967,7 +9109,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 type MembersResponse struct {
@@ -8985,7 +9127,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8997,7 +9139,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9010,7 +9152,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -9073,7 +9215,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9085,7 +9227,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9098,7 +9240,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -9135,7 +9277,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9147,7 +9289,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9160,7 +9302,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -9215,7 +9357,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9227,7 +9369,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9240,7 +9382,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -9317,7 +9459,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9329,7 +9471,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9342,7 +9484,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -9377,7 +9519,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9389,7 +9531,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9402,7 +9544,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -9438,7 +9580,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9450,7 +9592,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9463,7 +9605,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -9505,7 +9647,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9517,7 +9659,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9530,7 +9672,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -9570,7 +9712,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9582,7 +9724,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9595,7 +9737,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -9653,7 +9795,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9665,7 +9807,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9678,7 +9820,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -9725,7 +9867,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9737,7 +9879,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9750,7 +9892,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -9770,7 +9912,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9782,7 +9924,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9795,7 +9937,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -9821,7 +9963,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9833,7 +9975,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9846,7 +9988,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -9866,7 +10008,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9878,7 +10020,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9891,7 +10033,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -9917,7 +10059,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9929,7 +10071,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9942,7 +10084,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -9963,7 +10105,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9975,7 +10117,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9988,7 +10130,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -10020,7 +10162,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10032,7 +10174,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10045,7 +10187,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 type NodeStatusResponse struct {
@@ -10057,7 +10199,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10069,7 +10211,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10082,7 +10224,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -10198,11 +10340,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x02to\x18\b \x01(\tR\x02to\"&\n" +
 	"\n" +
 	"QueueQuery\x12\x18\n" +
-	"\apattern\x18\x01 \x01(\tR\apattern\"T\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\"\x88\x01\n" +
 	"\fResultsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\xd0\x01\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x1e\n" +
+	"\n" +
+	"unfinished\x18\x04 \x01(\bR\n" +
+	"unfinished\x12\x12\n" +
+	"\x04keys\x18\x05 \x03(\tR\x04keys\"\xd0\x01\n" +
 	"\vSearchQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
@@ -10403,10 +10549,18 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
-	"\x06parked\x18\x03 \x03(\v2\x19.raftboard.board.v1.LeaseR\x06parked\"S\n" +
+	"\x06parked\x18\x03 \x03(\v2\x19.raftboard.board.v1.LeaseR\x06parked\"\xa5\x01\n" +
 	"\rResultsAnswer\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.v1.ItemResultR\x05items\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x9a\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\x12\x1a\n" +
+	"\bdetailed\x18\x03 \x01(\bR\bdetailed\x124\n" +
+	"\aremoved\x18\x04 \x01(\v2\x1a.raftboard.v1.RemovedCountR\aremoved\"b\n" +
+	"\fRemovedCount\x12\x19\n" +
+	"\bat_least\x18\x01 \x01(\x04R\aatLeast\x12\x17\n" +
+	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\"\xf1\x03\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -10423,7 +10577,17 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\fdone_wall_ms\x18\t \x01(\x03R\n" +
 	"doneWallMs\x12\x17\n" +
 	"\awork_ms\x18\n" +
-	" \x01(\x03R\x06workMs\"\x96\x01\n" +
+	" \x01(\x03R\x06workMs\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\v \x01(\x04R\tpostedPos\x126\n" +
+	"\x06status\x18\f \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12\x16\n" +
+	"\x06reason\x18\r \x01(\tR\x06reason\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x0e \x01(\x04R\n" +
+	"generation\x12\x1d\n" +
+	"\n" +
+	"blocked_by\x18\x0f \x03(\tR\tblockedBy\x12'\n" +
+	"\x0fresult_withheld\x18\x10 \x01(\bR\x0eresultWithheld\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +
@@ -10935,7 +11099,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -10983,143 +11147,144 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*LeaseRow)(nil),           // 43: raftboard.v1.LeaseRow
 	(*QueueAnswer)(nil),        // 44: raftboard.v1.QueueAnswer
 	(*ResultsAnswer)(nil),      // 45: raftboard.v1.ResultsAnswer
-	(*ItemResult)(nil),         // 46: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),       // 47: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),     // 48: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),        // 49: raftboard.v1.StatsAnswer
-	(*Room)(nil),               // 50: raftboard.v1.Room
-	(*RoomUse)(nil),            // 51: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),         // 52: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 53: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 54: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 55: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 56: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 57: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 58: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 59: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 60: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 61: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 62: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 63: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 64: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 65: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 66: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 67: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 68: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 69: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 70: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 71: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 72: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 73: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 74: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 75: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 76: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 77: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 78: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 79: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 80: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 81: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 82: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 83: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 84: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 85: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 86: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 87: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 88: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 89: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 90: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),       // 91: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),          // 92: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 93: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 94: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 95: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 96: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 97: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 98: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 99: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 100: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 101: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 102: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 103: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 104: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 105: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 106: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 107: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 108: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 109: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 110: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 111: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 112: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 113: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 114: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 115: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 116: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 117: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 118: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 119: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 120: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 121: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 122: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 123: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 124: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 125: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 126: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 127: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 128: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 129: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 130: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 131: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 132: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 133: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 134: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 135: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 136: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 137: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 138: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 139: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 140: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 141: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 142: raftboard.board.v1.Kind
-	(*pb.Execution)(nil),       // 143: raftboard.board.v1.Execution
-	(*pb.Ended)(nil),           // 144: raftboard.board.v1.Ended
-	(*ProjectAnswer)(nil),      // 145: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 146: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 147: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 148: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 149: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 150: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 151: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 152: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 153: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 154: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 155: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 156: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 157: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 158: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 159: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),         // 160: raftboard.board.v1.ItemStatus
-	(*pb.NamespaceCounts)(nil), // 161: raftboard.board.v1.NamespaceCounts
-	(*pb.Event)(nil),           // 162: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 163: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 164: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 165: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 166: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 167: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 168: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 169: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 170: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 171: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 172: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 173: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 174: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 175: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 176: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 177: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 178: raftboard.board.v1.Actor
+	(*RemovedCount)(nil),       // 46: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),         // 47: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),       // 48: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),     // 49: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),        // 50: raftboard.v1.StatsAnswer
+	(*Room)(nil),               // 51: raftboard.v1.Room
+	(*RoomUse)(nil),            // 52: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),         // 53: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),           // 54: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),         // 55: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),       // 56: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),           // 57: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),         // 58: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),      // 59: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),        // 60: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),           // 61: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),        // 62: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),    // 63: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),       // 64: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),       // 65: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),        // 66: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),      // 67: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),          // 68: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),             // 69: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),          // 70: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),         // 71: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),     // 72: raftboard.v1.SessionRequest
+	(*Cancel)(nil),             // 73: raftboard.v1.Cancel
+	(*SessionResponse)(nil),    // 74: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),            // 75: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),       // 76: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),      // 77: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),     // 78: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),    // 79: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),        // 80: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),        // 81: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),        // 82: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),         // 83: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),           // 84: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),      // 85: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),     // 86: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),       // 87: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),      // 88: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),          // 89: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),      // 90: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),     // 91: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),       // 92: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),          // 93: raftboard.v1.NodeState
+	(*NodesRequest)(nil),       // 94: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 95: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 96: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 97: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 98: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 99: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 100: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 101: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 102: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 103: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 104: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 105: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 106: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 107: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 108: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 109: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 110: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 111: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 112: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 113: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 114: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 115: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 116: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 117: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 118: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 119: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 120: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 121: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 122: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 123: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 124: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 125: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 126: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 127: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 128: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 129: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 130: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 131: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 132: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 133: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 134: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 135: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 136: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 137: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 138: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 139: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 140: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 141: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 142: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 143: raftboard.board.v1.Kind
+	(*pb.Execution)(nil),       // 144: raftboard.board.v1.Execution
+	(*pb.Ended)(nil),           // 145: raftboard.board.v1.Ended
+	(*ProjectAnswer)(nil),      // 146: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 147: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 148: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 149: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 150: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 151: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 152: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 153: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 154: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 155: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 156: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 157: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 158: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 159: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 160: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),         // 161: raftboard.board.v1.ItemStatus
+	(*pb.NamespaceCounts)(nil), // 162: raftboard.board.v1.NamespaceCounts
+	(*pb.Event)(nil),           // 163: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 164: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 165: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 166: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 167: raftboard.board.v1.ReadPair
+	(*pb.Usage)(nil),           // 168: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 169: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 170: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 171: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 172: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 173: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 174: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 175: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 176: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 177: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 178: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 179: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	128, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	129, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	129, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	130, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -11147,221 +11312,223 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	31,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	35,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	33,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	130, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	131, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	132, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	133, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	134, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	135, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	136, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	137, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	138, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	139, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	131, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	132, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	133, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	134, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	135, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	136, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	137, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	138, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	139, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	140, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	17,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	140, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	141, // 41: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	142, // 42: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	141, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	142, // 41: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	143, // 42: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	16,  // 43: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	43,  // 44: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	143, // 45: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	129, // 46: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	144, // 45: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	130, // 46: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	2,   // 47: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	144, // 48: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	145, // 48: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	37,  // 49: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	38,  // 50: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	40,  // 51: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
 	41,  // 52: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
 	42,  // 53: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	47,  // 54: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	48,  // 55: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	49,  // 56: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	55,  // 57: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	70,  // 58: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	57,  // 59: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	59,  // 60: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	58,  // 61: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	66,  // 62: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	67,  // 63: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	54,  // 64: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	48,  // 54: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	49,  // 55: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	50,  // 56: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	56,  // 57: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	71,  // 58: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	58,  // 59: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	60,  // 60: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	59,  // 61: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	67,  // 62: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	68,  // 63: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	55,  // 64: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
 	44,  // 65: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
 	45,  // 66: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
 	15,  // 67: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	61,  // 68: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	64,  // 69: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	62,  // 70: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	63,  // 71: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	65,  // 72: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	62,  // 68: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	65,  // 69: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	63,  // 70: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	64,  // 71: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	66,  // 72: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	34,  // 73: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	145, // 74: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	146, // 75: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	147, // 76: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	148, // 77: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	149, // 78: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	150, // 79: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	151, // 80: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	152, // 81: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	153, // 82: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	154, // 83: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	146, // 74: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	147, // 75: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	148, // 76: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	149, // 77: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	150, // 78: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	151, // 79: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	152, // 80: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	153, // 81: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	154, // 82: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	155, // 83: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	18,  // 84: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	155, // 85: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	156, // 86: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	157, // 87: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	158, // 88: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	159, // 89: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	156, // 90: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	159, // 91: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	156, // 85: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	157, // 86: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	158, // 87: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	159, // 88: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	160, // 89: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	157, // 90: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	160, // 91: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	39,  // 92: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	156, // 93: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	157, // 94: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	159, // 95: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	157, // 93: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	158, // 94: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	160, // 95: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	43,  // 96: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	157, // 97: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	160, // 98: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	161, // 99: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	157, // 100: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	46,  // 101: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	162, // 102: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	163, // 103: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	161, // 104: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	164, // 105: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	50,  // 106: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	165, // 107: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	161, // 108: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	162, // 109: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	166, // 110: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	52,  // 111: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	51,  // 112: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	158, // 113: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	167, // 114: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 115: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	156, // 116: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	156, // 117: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	53,  // 118: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	56,  // 119: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	168, // 120: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	159, // 121: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	156, // 122: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	159, // 123: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	60,  // 124: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	69,  // 125: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	156, // 126: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	169, // 127: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	170, // 128: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	171, // 129: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	172, // 130: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	61,  // 131: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	173, // 132: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	69,  // 133: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	68,  // 134: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	174, // 135: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	175, // 136: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	157, // 137: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 138: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 139: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	72,  // 140: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	71,  // 141: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 142: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	36,  // 143: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	74,  // 144: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	73,  // 145: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 146: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	142, // 147: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	79,  // 148: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	156, // 149: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	80,  // 150: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	81,  // 151: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	83,  // 152: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	129, // 153: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	75,  // 154: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	76,  // 155: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	82,  // 156: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	162, // 157: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	156, // 158: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	86,  // 159: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	87,  // 160: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	88,  // 161: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	176, // 162: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	168, // 163: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	92,  // 164: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 165: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	56,  // 166: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	91,  // 167: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	92,  // 168: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 169: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	91,  // 170: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 171: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	177, // 172: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	178, // 173: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	177, // 174: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	111, // 175: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	177, // 176: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 177: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	177, // 178: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	111, // 179: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	177, // 180: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	177, // 181: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	111, // 182: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	177, // 183: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	128, // 184: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	118, // 185: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	129, // 186: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 187: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	119, // 188: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	129, // 189: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	92,  // 190: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	71,  // 191: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 192: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 193: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	75,  // 194: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	77,  // 195: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	84,  // 196: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	89,  // 197: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	93,  // 198: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	95,  // 199: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	97,  // 200: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	99,  // 201: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	101, // 202: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	103, // 203: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	105, // 204: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	107, // 205: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	109, // 206: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	112, // 207: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	114, // 208: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	116, // 209: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	118, // 210: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	120, // 211: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	122, // 212: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	126, // 213: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	124, // 214: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	73,  // 215: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 216: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	36,  // 217: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	76,  // 218: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	78,  // 219: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	85,  // 220: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	90,  // 221: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	94,  // 222: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	96,  // 223: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	98,  // 224: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	100, // 225: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	102, // 226: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	104, // 227: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	106, // 228: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	108, // 229: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	110, // 230: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	113, // 231: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	115, // 232: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	117, // 233: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	119, // 234: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	121, // 235: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	123, // 236: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	127, // 237: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	125, // 238: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	215, // [215:239] is the sub-list for method output_type
-	191, // [191:215] is the sub-list for method input_type
-	191, // [191:191] is the sub-list for extension type_name
-	191, // [191:191] is the sub-list for extension extendee
-	0,   // [0:191] is the sub-list for field type_name
+	158, // 97: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	161, // 98: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	162, // 99: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	158, // 100: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	47,  // 101: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	46,  // 102: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	161, // 103: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	163, // 104: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	164, // 105: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	162, // 106: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	165, // 107: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	51,  // 108: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	166, // 109: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	162, // 110: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	163, // 111: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	167, // 112: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	53,  // 113: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	52,  // 114: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	159, // 115: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	168, // 116: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 117: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	157, // 118: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	157, // 119: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	54,  // 120: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	57,  // 121: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	169, // 122: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	160, // 123: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	157, // 124: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	160, // 125: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	61,  // 126: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	70,  // 127: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	157, // 128: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	170, // 129: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	171, // 130: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	172, // 131: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	173, // 132: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	62,  // 133: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	174, // 134: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	70,  // 135: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	69,  // 136: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	175, // 137: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	176, // 138: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	158, // 139: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 140: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 141: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	73,  // 142: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	72,  // 143: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 144: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	36,  // 145: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	75,  // 146: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	74,  // 147: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 148: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	143, // 149: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	80,  // 150: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	157, // 151: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	81,  // 152: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	82,  // 153: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	84,  // 154: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	130, // 155: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	76,  // 156: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	77,  // 157: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	83,  // 158: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	163, // 159: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	157, // 160: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	87,  // 161: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	88,  // 162: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	89,  // 163: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	177, // 164: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	169, // 165: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	93,  // 166: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 167: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	57,  // 168: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	92,  // 169: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	93,  // 170: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 171: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	92,  // 172: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 173: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	178, // 174: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	179, // 175: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	178, // 176: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	112, // 177: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	178, // 178: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 179: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	178, // 180: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	112, // 181: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	178, // 182: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	178, // 183: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	112, // 184: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	178, // 185: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	129, // 186: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	119, // 187: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	130, // 188: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 189: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	120, // 190: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	130, // 191: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	93,  // 192: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	72,  // 193: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 194: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 195: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	76,  // 196: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	78,  // 197: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	85,  // 198: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	90,  // 199: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	94,  // 200: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	96,  // 201: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	98,  // 202: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	100, // 203: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	102, // 204: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	104, // 205: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	106, // 206: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	108, // 207: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	110, // 208: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	113, // 209: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	115, // 210: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	117, // 211: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	119, // 212: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	121, // 213: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	123, // 214: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	127, // 215: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	125, // 216: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	74,  // 217: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 218: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	36,  // 219: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	77,  // 220: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	79,  // 221: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	86,  // 222: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	91,  // 223: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	95,  // 224: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	97,  // 225: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	99,  // 226: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	101, // 227: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	103, // 228: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	105, // 229: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	107, // 230: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	109, // 231: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	111, // 232: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	114, // 233: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	116, // 234: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	118, // 235: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	120, // 236: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	122, // 237: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	124, // 238: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	128, // 239: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	126, // 240: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	217, // [217:241] is the sub-list for method output_type
+	193, // [193:217] is the sub-list for method input_type
+	193, // [193:193] is the sub-list for extension type_name
+	193, // [193:193] is the sub-list for extension extendee
+	0,   // [0:193] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -11450,23 +11617,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Desks)(nil),
 		(*ReadResponse_Members)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[48].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[69].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[49].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[70].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[72].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[73].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[75].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -11474,19 +11641,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[83].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[84].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[103].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[104].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   126,
+			NumMessages:   127,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
