@@ -74,3 +74,26 @@ npm_tools() {
   node_modules=$packages/node_modules
   PATH=$node_modules/.bin:$PATH
 }
+
+# start_node runs $RAFTBOARD_BIN, or a fresh build, as a node until the script ends. It sets $binary, $endpoint,
+# and $work, a temporary directory with the node's log.
+start_node() {
+  work=$(mktemp -d)
+  node_pid=
+  trap '[ -z "$node_pid" ] || { kill "$node_pid" && wait "$node_pid"; } || true; rm -rf "$work"' EXIT
+  binary=$(realpath "${RAFTBOARD_BIN:-$work/raftboard}")
+  [ -n "${RAFTBOARD_BIN:-}" ] || go build -o "$binary" ./cmd/raftboard
+  unset "${!RAFTBOARD_@}"
+
+  touch "$work/node.log"
+  "$binary" dev --grpc-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 >"$work/node.log" 2>&1 &
+  node_pid=$!
+  deadline=$((SECONDS + 120))
+  until endpoint=$(sed -n 's/^gRPC \([^ ]*\) is ready.*/\1/p' "$work/node.log") && [ -n "$endpoint" ]; do
+    if ! kill -0 "$node_pid" || ((SECONDS > deadline)); then
+      echo "the node did not start: $(cat "$work/node.log")" >&2
+      exit 1
+    fi
+    sleep 0.1
+  done
+}

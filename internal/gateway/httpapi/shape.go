@@ -81,7 +81,8 @@ func typeSchema(typ string) object {
 	case "time":
 		return object{"type": "string", "format": "date-time"}
 	case "any":
-		return object{"type": []string{"object", "array", "string", "number", "boolean", "null"}}
+		// Without the last two members, generators of clients take the object and the array to be empty.
+		return object{"type": []string{"object", "array", "string", "number", "boolean", "null"}, "additionalProperties": true, "items": object{}}
 	}
 	return reference("schemas", typ)
 }
