@@ -26,6 +26,7 @@ type handler struct {
 	version string
 	catalog func() *toolset.Catalog
 	loops   lease.Loops
+	waits   openWaits
 
 	mu      sync.Mutex
 	servers map[toolset.Set]http.Handler
@@ -43,6 +44,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem.Write(w, refused.Result)
 		return
 	}
+	defer h.waits.follow(w, r, s)()
 	// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
 	h.server(set).ServeHTTP(&answerWriter{ResponseWriter: w}, r.WithContext(s.in(context.WithoutCancel(r.Context()))))
 }
@@ -90,7 +92,7 @@ func (h *handler) parse(r *http.Request) (*session, toolset.Set, error) {
 	}
 	set, err := h.catalog().Select(toolsets)
 	return &session{endCalls: r.Context(), agent: toolset.Agent{
-		Caller: lease.Caller{Client: who.Client, Board: cmp.Or(board, "default"), Agent: who.Agent, Key: key, Renew: true},
+		Caller: lease.Caller{Client: who.Client, Board: cmp.Or(board, "default"), Agent: who.Agent, Key: caller.IdempotencyKey(key), Renew: true},
 		Loops:  &h.loops, Principal: cmp.Or(who.Actor.GetActingFor(), who.Actor.GetPrincipal()),
 	}}, set, err
 }

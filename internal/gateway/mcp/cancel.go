@@ -1,0 +1,105 @@
+package mcp
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+
+	"raftboard/internal/gateway/caller"
+	"raftboard/internal/gateway/toolset"
+)
+
+const headerSessionID = "Mcp-Session-Id"
+
+// openWaits are the calls that wait at this node. Up to protocol 2025-11-25 a client cancels a call with a
+// notification in another request, and may leave the first one open. The SDK serves each request alone, so
+// it would drop the notification, and the call would go on to claim an item for nobody.
+type openWaits struct {
+	mu    sync.Mutex
+	calls map[callID][]*context.CancelFunc
+}
+
+// A callID includes the caller, so that nobody can cancel the call of another.
+type callID struct {
+	principal, credential, agent, board, session string
+	request                                      any // a string or a number
+}
+
+type clientMessage struct {
+	ID     any
+	Method string
+	Params struct {
+		Name      string
+		Arguments json.RawMessage
+		RequestID any
+	}
+}
+
+// follow acts on a request before the SDK does. The caller calls finish when the request has been answered.
+func (o *openWaits) follow(w http.ResponseWriter, r *http.Request, s *session) (finish func()) {
+	m := peekMessage(r)
+	who := caller.From(r.Context())
+	id := callID{s.agent.Principal, who.Actor.GetCredential(), who.Agent, s.agent.Board, r.Header.Get(headerSessionID), m.ID}
+	switch {
+	case m.Method == "initialize":
+		// All clients number their calls alike. The ID only tells theirs apart, and no node remembers it.
+		w.Header().Set(headerSessionID, rand.Text())
+	case m.Method == "notifications/cancelled" && isRequestID(m.Params.RequestID):
+		id.request = m.Params.RequestID
+		o.cancel(id)
+	case m.Method == "tools/call" && isRequestID(m.ID) && toolset.Waits(m.Params.Name, m.Params.Arguments):
+		var cancel context.CancelFunc
+		s.endWaits, cancel = context.WithCancel(s.endCalls)
+		return o.add(id, cancel)
+	}
+	return func() {}
+}
+
+func isRequestID(v any) bool {
+	_, text := v.(string)
+	_, number := v.(float64)
+	return text || number
+}
+
+// peekMessage leaves the body for the SDK, which also reports its faults. Most calls need no second decoding.
+func peekMessage(r *http.Request) (m clientMessage) {
+	body, _ := io.ReadAll(r.Body) // the gateway has it in memory
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	mentions := func(word string) bool { return bytes.Contains(body, []byte(word)) }
+	if !slices.ContainsFunc([]string{`wait"`, `cancelled"`, `initialize"`}, mentions) || json.Unmarshal(body, &m) != nil {
+		return clientMessage{}
+	}
+	return m
+}
+
+func (o *openWaits) add(id callID, cancel context.CancelFunc) (remove func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.calls == nil {
+		o.calls = map[callID][]*context.CancelFunc{}
+	}
+	o.calls[id] = append(o.calls[id], &cancel)
+	return func() {
+		cancel()
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if o.calls[id] = slices.DeleteFunc(o.calls[id], func(other *context.CancelFunc) bool { return other == &cancel }); len(o.calls[id]) == 0 {
+			delete(o.calls, id)
+		}
+	}
+}
+
+// cancel ends every wait with an ID. There are several only if clients share a name and send no session
+// ID. One of them then has to ask again, which is better than an item that is held for nobody.
+func (o *openWaits) cancel(id callID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, cancel := range o.calls[id] {
+		(*cancel)()
+	}
+}
