@@ -77,18 +77,29 @@ func MayWatch(view *state.View, actor *boardpb.Actor, request *wirepb.WatchReque
 	return board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Keys: request.Patterns})
 }
 
-// ShownCluster is the cluster's record as a caller may see it: all credentials are for operators, its own
-// for each, and the sum of a secret for nobody.
+// ShownCluster is the cluster's record as a caller may see it: an operator gets the credentials within
+// its own scope, everybody gets their own, and nobody gets the sum of a secret.
 func ShownCluster(view *state.View, actor *boardpb.Actor) *boardpb.ClusterRecord {
 	if len(view.Cluster().Credentials) == 0 {
 		return view.Cluster()
 	}
 	shown := proto.CloneOf(view.Cluster())
-	if !state.ReadsEverything(actor) {
-		shown.Credentials = slices.DeleteFunc(shown.Credentials, func(c *boardpb.Credential) bool { return c.Id != actor.Credential })
-	}
+	shown.Credentials = slices.DeleteFunc(shown.Credentials, func(c *boardpb.Credential) bool {
+		return c.Id != actor.GetCredential() && (!state.ReadsEverything(actor) || !withinScope(view, actor, c))
+	})
 	for _, c := range shown.Credentials {
 		c.SecretSum = nil
 	}
 	return shown
+}
+
+// withinScope tells whether an actor reaches everything that a credential does.
+func withinScope(view *state.View, actor *boardpb.Actor, c *boardpb.Credential) bool {
+	boards := c.Boards
+	if len(boards) == 0 {
+		boards = []string{state.ClusterBoard}
+	}
+	return !slices.ContainsFunc(boards, func(name string) bool {
+		return board.Admit(view.Cluster(), actor, board.Reach{Board: name, Keys: c.Keys, Whole: len(c.Keys) == 0}) != nil
+	})
 }
