@@ -12,7 +12,7 @@ import (
 )
 
 func queueRoutes() group {
-	const requeued = "...Result count:int dry_run?:bool"
+	const requeued = "...Result count:int skipped?:int dry_run?:bool"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
 			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int"},

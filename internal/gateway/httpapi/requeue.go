@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -99,7 +100,9 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 	}
 	o := jsonform.Obj("outcome", "ok", "count", *in.Expect)
 	o.AddSet("replayed", mark.GetReplayed())
-	return o, sendForEach(q, items, command)
+	skipped, err := sendForEach(q, items, command)
+	o.AddSet("skipped", skipped)
+	return o, err
 }
 
 func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, err error) {
@@ -147,9 +150,10 @@ func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([
 	}), err
 }
 
-// sendForEach stops at the first refusal. It skips an item that has left its state or changed hands meanwhile.
-func sendForEach(q *request, items []*boardpb.Lease, command func(key string, generation *uint64) *boardpb.Command) error {
+// sendForEach stops at the first refusal. It skips and counts the items that have left their state or changed hands meanwhile.
+func sendForEach(q *request, items []*boardpb.Lease, command func(key string, generation *uint64) *boardpb.Command) (uint64, error) {
 	var changed atomic.Bool
+	var skipped atomic.Uint64
 	send := func(l *boardpb.Lease) error {
 		for generation := &l.Generation; ; {
 			_, err := q.bulkStep("", command(l.Key, generation))
@@ -160,6 +164,7 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 			case errors.Is(err, client.ErrLimitRequests) && changed.Load() && q.ctx.Err() == nil:
 				continue // the other items have used up the caller's rate
 			case errors.Is(err, client.ErrWrongState), errors.Is(err, client.ErrNotFound):
+				skipped.Add(1)
 				return nil
 			case err == nil, errors.Is(err, client.ErrUnknown):
 				changed.Store(true)
@@ -167,16 +172,30 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 			return err
 		}
 	}
-	for part := range slices.Chunk(items, requeueAtOnce) {
+	for _, part := range prerequisitesFirst(items) {
 		var sending errgroup.Group
 		for _, l := range part {
 			sending.Go(func() error { return send(l) })
 		}
 		if err := sending.Wait(); err != nil {
-			return partlyDone(err, changed.Load())
+			return 0, partlyDone(err, changed.Load())
 		}
 	}
-	return nil
+	return skipped.Load(), nil
+}
+
+// prerequisitesFirst splits items into parts that can be sent at once. A dependent that came back before
+// its prerequisite would run on the old result. A prerequisite is always posted before its dependents.
+func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
+	slices.SortStableFunc(items, func(a, b *boardpb.Lease) int { return cmp.Compare(a.PostedPos, b.PostedPos) })
+	var inPart map[string]bool
+	for _, l := range items {
+		if inPart == nil || len(inPart) == requeueAtOnce || slices.ContainsFunc(l.Needs, func(key string) bool { return inPart[key] }) {
+			parts, inPart = append(parts, nil), map[string]bool{}
+		}
+		parts[len(parts)-1], inPart[l.Key] = append(parts[len(parts)-1], l), true
+	}
+	return parts
 }
 
 // bulkStep sends one of a request's many commands, at the rate that the caller is allowed.

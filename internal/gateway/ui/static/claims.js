@@ -53,8 +53,8 @@ const confirmation = (action, session, subject, shown, request) => ({
   body: html`<p>${action.effect}</p>${facts({ Board: session.board, ...shown })}
     ${action.route === "release" && html`<label>Reason, for the next worker<input name="reason" /></label>`}`,
   run: async (form) => {
-    await post(session, `items/${action.route}`, { ...request, reason: form.get("reason") || undefined });
-    return `${action.past} ${subject}.`;
+    const { skipped } = await post(session, `items/${action.route}`, { ...request, reason: form.get("reason") || undefined });
+    return `${action.past} ${subject}${skipped ? `, except ${skipped} whose state did not allow it` : ""}.`;
   },
 });
 
