@@ -7460,6 +7460,7 @@ type ExportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Board         string                 `protobuf:"bytes,1,opt,name=board,proto3" json:"board,omitempty"`
 	Incarnation   string                 `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Stale         bool                   `protobuf:"varint,3,opt,name=stale,proto3" json:"stale,omitempty"` // take what this node has, without asking a majority
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7506,6 +7507,13 @@ func (x *ExportRequest) GetIncarnation() string {
 		return x.Incarnation
 	}
 	return ""
+}
+
+func (x *ExportRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 // ExportResponse: a header, then records, then the end. A stream without its end was cut off.
@@ -8088,6 +8096,8 @@ type NodeState struct {
 	LastRestoreMs    int64                  `protobuf:"varint,28,opt,name=last_restore_ms,json=lastRestoreMs,proto3" json:"last_restore_ms,omitempty"`    // how long the newest restore of a snapshot took; -1: none
 	SlowestStoreMs   int64                  `protobuf:"varint,29,opt,name=slowest_store_ms,json=slowestStoreMs,proto3" json:"slowest_store_ms,omitempty"` // the longest call of the log store since the start
 	SnapshotsSent    uint64                 `protobuf:"varint,30,opt,name=snapshots_sent,json=snapshotsSent,proto3" json:"snapshots_sent,omitempty"`      // begun, since the start; rises on while a follower does not catch up
+	WallMs           int64                  `protobuf:"varint,40,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                           // its wall clock when it answered; 0: not known
+	ClockAheadMs     int64                  `protobuf:"varint,41,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`       // how far that is provably ahead of the node that gathered the status; below 0: behind
 	MemoryBytes      uint64                 `protobuf:"varint,31,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`            // what its process may use; 0: not known
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -8329,6 +8339,20 @@ func (x *NodeState) GetSlowestStoreMs() int64 {
 func (x *NodeState) GetSnapshotsSent() uint64 {
 	if x != nil {
 		return x.SnapshotsSent
+	}
+	return 0
+}
+
+func (x *NodeState) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
+	}
+	return 0
+}
+
+func (x *NodeState) GetClockAheadMs() int64 {
+	if x != nil {
+		return x.ClockAheadMs
 	}
 	return 0
 }
@@ -8982,6 +9006,7 @@ func (x *SettingsResponse) GetMemory() *MemoryBudget {
 
 type SnapshotRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stale         bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9014,6 +9039,13 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
 	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *SnapshotRequest) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 type SnapshotChunk struct {
@@ -10837,10 +10869,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"value_gone\x18\x03 \x01(\bR\tvalueGone\"\x1c\n" +
 	"\bBookmark\x12\x10\n" +
-	"\x03rev\x18\x01 \x01(\x04R\x03rev\"G\n" +
+	"\x03rev\x18\x01 \x01(\x04R\x03rev\"]\n" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
-	"\vincarnation\x18\x02 \x01(\tR\vincarnation\"\xb7\x01\n" +
+	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12\x14\n" +
+	"\x05stale\x18\x03 \x01(\bR\x05stale\"\xb7\x01\n" +
 	"\x0eExportResponse\x124\n" +
 	"\x06header\x18\x01 \x01(\v2\x1a.raftboard.v1.ExportHeaderH\x00R\x06header\x127\n" +
 	"\arecords\x18\x02 \x01(\v2\x1b.raftboard.v1.ExportRecordsH\x00R\arecords\x12+\n" +
@@ -10884,7 +10917,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
-	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xb4\a\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xf3\a\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -10917,7 +10950,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\roldest_log_ms\x18\x1b \x01(\x03R\voldestLogMs\x12&\n" +
 	"\x0flast_restore_ms\x18\x1c \x01(\x03R\rlastRestoreMs\x12(\n" +
 	"\x10slowest_store_ms\x18\x1d \x01(\x03R\x0eslowestStoreMs\x12%\n" +
-	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\x12!\n" +
+	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\x12\x17\n" +
+	"\awall_ms\x18( \x01(\x03R\x06wallMs\x12$\n" +
+	"\x0eclock_ahead_ms\x18) \x01(\x03R\fclockAheadMs\x12!\n" +
 	"\fmemory_bytes\x18\x1f \x01(\x04R\vmemoryBytes\"\x0e\n" +
 	"\fNodesRequest\">\n" +
 	"\rNodesResponse\x12-\n" +
@@ -10952,8 +10987,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x10SettingsResponse\x12\x19\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03R\agraceMs\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x122\n" +
-	"\x06memory\x18\x03 \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\"\x11\n" +
-	"\x0fSnapshotRequest\"M\n" +
+	"\x06memory\x18\x03 \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\"'\n" +
+	"\x0fSnapshotRequest\x12\x14\n" +
+	"\x05stale\x18\x01 \x01(\bR\x05stale\"M\n" +
 	"\rSnapshotChunk\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x12\n" +
