@@ -134,7 +134,7 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 			rest = append(rest, d)
 		}
 	}
-	free := board.Serve(x, x.ChangedLeases())
+	free := board.Serve(x)
 	files.Wake(x)
 	m.commit(x, free)
 	return rest
@@ -148,7 +148,7 @@ func (m *machine) commit(x *state.Txn, free []string) {
 	x.Commit()
 	for len(free) > 0 {
 		x = m.state.BeginTxn(name, nil)
-		free = board.Serve(x, free)
+		free = board.ServeRest(x, free)
 		files.Wake(x)
 		board.CountIdle(x)
 		x.Commit()
@@ -278,7 +278,7 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 		board.Refused(x, r)
 		return r
 	}
-	m.rest = board.Serve(x, x.ChangedLeases())
+	m.rest = board.Serve(x)
 	if o := c.GetComplete(); o.GetNext() != nil {
 		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
 	}

@@ -368,6 +368,7 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 		return r
 	}
 	hasItems := space.Mode == boardpb.Mode_MODE_APPEND || x.Key(o.Key).HasAppended()
+	input := inputOf(x.Lease(o.Key), x.Key(o.Key))
 	e := &boardpb.Entry{Key: o.Key, Deleted: true, Generation: o.Generation}
 	x.PutEntry(e, false)
 	if hasItems {
@@ -380,6 +381,7 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 	x.Counters().Deletes++
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_DELETE, Surface: boardpb.Surface_SURFACE_KV, Key: o.Key,
 		Version: e.Version, PriorVersion: cur.Version, Generation: o.Generation})
+	refuseWaitsFor(x, o, input)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Version: e.Version}
 }
 

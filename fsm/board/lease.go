@@ -137,6 +137,11 @@ func take(x *state.Txn, space *state.Space, key string, o *boardpb.Claim) *board
 		return limitAttempts(x, grant(x, space, key, l, o.DurationMs), o)
 	}
 	if callerOf(x).holds(l) {
+		if o.ConfirmMs > 0 && isUnconfirmed(l) && x.AtLevel(state.Level3) { // a second waiter of the loop may have died too
+			r := granted(x, l)
+			r.Renewed = true
+			return r
+		}
 		next := renew(x, l, o.DurationMs)
 		// It is worked on again: keepalives cover it once this answer is acknowledged.
 		next.LetGo, next.GrantSeq = false, x.Command().Seq

@@ -151,6 +151,7 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 	}
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_BOARD_SET, Surface: boardpb.Surface_SURFACE_BOARD, Version: x.SettingsVersion() + 1})
 	version := x.SetSettings(settings, schema)
+	refuseStrandedWaits(x)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Version: version, Rev: x.Commit()}
 }
 

@@ -12,6 +12,9 @@ import (
 // that claim has ended.
 func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {
 	l := x.Lease(claim.Key)
+	if l == nil && x.AtLevel(state.Level3) {
+		return true // the claim was a lock that has ended, and its record made room for this write
+	}
 	next := state.CloneLease(l)
 	refs, omitted := &next.PartialRefs, &next.PartialOmitted
 	if late = l.State != held || l.Generation != claim.Generation; late {

@@ -253,6 +253,9 @@ func explainForbidden(r *boardpb.Result) (message, hint string) {
 func explainIdentity(r *boardpb.Result) (message, hint string) {
 	switch r.Code {
 	case boardpb.Code_CODE_NOT_FOUND:
+		if r.Field == fieldAwaited {
+			return explainAwaited(r)
+		}
 		if _, file := state.FileOf(r.Key); file || strings.HasPrefix(r.Key, state.FilesRoot) {
 			return fmt.Sprintf("%s was not found", strings.TrimPrefix(r.Key, "file:")), "view " + state.FilesRoot + ": it lists the files there are"
 		}

@@ -1,10 +1,7 @@
 package board
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
-	"strconv"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -109,104 +106,6 @@ func command(x *state.Txn, w *boardpb.Wait) *boardpb.Command {
 	return c
 }
 
-// Serve grants keys that became free to the claims that wait for them, those that wait longest
-// first, and ends the waits that nothing will come of. It runs after the last operation of a
-// command, in its commit. What GrantsPerCommit leaves is returned: it belongs into commits of its
-// own, before anything else runs.
-func Serve(x *state.Txn, keys []string) (rest []string) {
-	if len(keys) > 1 && x.AtLevel(state.Level2) {
-		sortByUrgency(x, keys)
-	}
-	var patterns []state.Pattern
-	many, patternsOf := len(keys) > manyKeys, -1
-	grants := 0
-	for i, key := range keys {
-		if grants == state.GrantsPerCommit {
-			return keys[i:]
-		}
-		if many && !x.AwaitedByName(key) {
-			if patternsOf != grants {
-				patterns, patternsOf = awaitedPatterns(x), grants
-			}
-			if x.Lease(key).GetQueuePos() == 0 || !slices.ContainsFunc(patterns, func(p state.Pattern) bool { return p.Match(key) }) {
-				continue
-			}
-		}
-		x.Waiting(key, func(w *boardpb.Wait) bool {
-			l := x.Lease(key)
-			if l.GetState() == held {
-				return false
-			}
-			if w.Next != nil && (l.GetQueuePos() == 0 || !matches(w.Next.Pattern, key)) {
-				return true
-			}
-			if attempt(x, w, key) {
-				grants++
-			}
-			return true
-		})
-	}
-	return nil
-}
-
-// manyKeys is from where on Serve compares keys with the distinct patterns of the waits first. That
-// changes no answer; it keeps a large posting from costing its items times the idle workers.
-const manyKeys = 16
-
-func awaitedPatterns(x *state.Txn) (patterns []state.Pattern) {
-	seen := map[string]bool{}
-	for _, w := range x.WaitsOf("") {
-		if w.Next != nil && !seen[w.Next.Pattern] {
-			p, _ := state.ParsePattern(w.Next.Pattern)
-			patterns, seen[w.Next.Pattern] = append(patterns, p), true
-		}
-	}
-	return patterns
-}
-
-// sortByUrgency makes waiting claims get the items that new claims would get.
-func sortByUrgency(x *state.Txn, keys []string) {
-	type item struct {
-		key   string
-		lease *boardpb.Lease
-	}
-	items := make([]item, len(keys))
-	for i, key := range keys {
-		items[i] = item{key, x.Lease(key)}
-	}
-	slices.SortFunc(items, func(a, b item) int { return cmp.Or(state.CompareQueued(a.lease, b.lease), cmp.Compare(a.key, b.key)) })
-	for i, it := range items {
-		keys[i] = it.key
-	}
-}
-
-func matches(pattern, key string) bool {
-	p, _ := state.ParsePattern(pattern) // checked when it was claimed
-	return p.Match(key)
-}
-
-// attempt runs a waiting claim again now that a key changed, and tells whether it was granted. If
-// what is in its way may still go, it waits on.
-func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
-	x.As(command(x, w), func() {
-		r := refusedSince(x, w)
-		if r != nil {
-			conclude(x, w, r)
-			return
-		}
-		if w.Next != nil {
-			r = grant(x, x.Space(key), key, x.Lease(key), w.Next.DurationMs)
-		} else {
-			r = claimNow(x, w.Claim)
-		}
-		if !passes(r) {
-			conclude(x, w, r)
-			ok = r.Outcome == boardpb.Outcome_OUTCOME_OK
-		}
-	})
-	return ok
-}
-
 // conclude ends a wait with an answer, which takes the place of "pending" among those that are
 // remembered. It runs as the command of the wait.
 func conclude(x *state.Txn, w *boardpb.Wait, r *boardpb.Result) {
@@ -283,44 +182,6 @@ const (
 	WokenStopping = "stopping"
 	WokenTimeout  = "timeout"
 )
-
-// expireWait ends a wait whose time is up.
-func expireWait(x *state.Txn, id string) {
-	number, _ := strconv.ParseUint(id, 10, 64)
-	w := x.Wait(number)
-	if w == nil || !x.WaitIsOver(w) {
-		return
-	}
-	if w.Files != nil {
-		Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Field: WokenTimeout, File: &boardpb.FileAnswer{Woken: true}})
-		return
-	}
-	x.As(command(x, w), func() {
-		var r *boardpb.Result
-		if w.Next != nil {
-			p, _ := state.ParsePattern(w.Next.Pattern)
-			spaces, _ := leasedSpaces(x.Schema(), p)
-			r = nothing(x, p, spaces, 0)
-		} else if r = inTheWay(x, w.Claim); r == nil {
-			return // free since this advance of time: who waited longest is served first
-		}
-		r.Outcome = boardpb.Outcome_OUTCOME_TIMEOUT
-		conclude(x, w, r)
-	})
-}
-
-// endWaits ends waits that will not be served: of a loop that is over or silent, or with loop ""
-// all of a board that is closed, or was restored.
-func endWaits(x *state.Txn, loop string, why *boardpb.Result) {
-	for _, w := range x.WaitsOf(loop) {
-		r := &boardpb.Result{Outcome: why.Outcome, Code: why.Code, Field: why.Field, Limit: why.Limit, Loop: why.Loop}
-		if w.Files != nil && why.Code == boardpb.Code_CODE_STOPPING {
-			Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Field: WokenStopping, File: &boardpb.FileAnswer{Woken: true}})
-			continue
-		}
-		x.As(command(x, w), func() { conclude(x, w, r) })
-	}
-}
 
 // WaitCancel ends a wait of the calling loop, or answers what it came to.
 func WaitCancel(x *state.Txn, o *boardpb.WaitCancel) *boardpb.Result {

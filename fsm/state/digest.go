@@ -136,6 +136,12 @@ func (e *encoder) lease(board string, v *boardpb.Lease) Sum {
 }
 
 func (e *encoder) writeLease(board string, v *boardpb.Lease) {
+	e.writeLeaseHead(board, v)
+	e.writeNeeds(v)
+	e.writeLeaseTail(v)
+}
+
+func (e *encoder) writeLeaseHead(board string, v *boardpb.Lease) {
 	e.start('L', board)
 	e.str(v.Key)
 	e.u64(uint64(v.State))
@@ -178,10 +184,16 @@ func (e *encoder) writeLease(board string, v *boardpb.Lease) {
 	if v.Priority != nil {
 		e.added(29, uint64(*v.Priority)+1)
 	}
+}
+
+func (e *encoder) writeNeeds(v *boardpb.Lease) {
 	e.added(30, uint64(len(v.Needs)))
 	for _, key := range v.Needs {
 		e.str(key)
 	}
+}
+
+func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	e.added(31, uint64(v.Unmet))
 	e.added(32, uint64(v.Dependents))
 	e.added(33, uint64(v.ExpectedDependents))

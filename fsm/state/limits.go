@@ -138,14 +138,16 @@ const (
 	MaxFileWindowMs     = 3_600_000
 	DefaultFileWaitMs   = boardpb.DefaultFileWaitMs // for news of files and members
 	MaxFileWaitMs       = 3_600_000
-	MaxDeletedFiles     = 1000   // that are remembered
-	MaxFileChanges      = 10_000 // steps of the files' history
-	FileHistoryPart     = 8      // it takes this fraction of a board at most
-	MaxMembers          = 1024   // of a board, that work with its files
-	MaxWatched          = 16     // paths and patterns that one wait names
-	MaxBoardWatched     = 1024   // patterns of all waits of a board: every commit is compared with them
-	MaxChangesSeen      = 4096   // changes that a wait may begin behind, times its patterns: they are compared where it is applied
-	ListedFiles         = 10     // ids, or lines, that one answer names
+	MaxDeletedFiles     = 1000    // that are remembered
+	MaxFileChanges      = 10_000  // steps of the files' history
+	FileHistoryPart     = 8       // it takes this fraction of a board at most
+	MaxMembers          = 1024    // of a board, that work with its files
+	MaxWatched          = 16      // paths and patterns that one wait names
+	MaxBoardWatched     = 1024    // patterns of all waits of a board: every commit is compared with them
+	MaxChangesSeen      = 4096    // changes that a wait may begin behind, times its patterns: they are compared where it is applied
+	MaxChangesSearched  = 1 << 17 // the same from feature level 3 on, for the patterns whose records changed
+	MaxRecordsSeen      = 1 << 16 // records under one pattern that are looked at to rule that out
+	ListedFiles         = 10      // ids, or lines, that one answer names
 
 	fileOverhead    = 512 // bytes counted for a file, or a step of its history, beside its text
 	entryOverhead   = 128 // bytes counted for a version beside its texts

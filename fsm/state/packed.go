@@ -52,6 +52,8 @@ type large struct {
 	packed
 	entry *boardpb.Entry
 	lease *boardpb.Lease
+
+	needsHash *needsHash // of a lease that is blocked by many
 }
 
 // A record is large above so many bytes. No result or digest depends on these numbers.
@@ -99,8 +101,12 @@ func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
 	return e.pack(header)
 }
 
+func leaseHeader(v *boardpb.Lease, sum Sum) packed {
+	return packed{sum: sum, Rev: v.Rev, Version: uint64(v.Status()), First: v.First}
+}
+
 func (e *encoder) packLease(board string, v *boardpb.Lease) *packed {
-	header := packed{sum: e.lease(board, v), Rev: v.Rev, Version: uint64(v.Status()), First: v.First}
+	header := leaseHeader(v, e.lease(board, v))
 	if len(e.written()) > largeLeaseBytes {
 		return &(&large{packed: header, lease: CloneLease(v)}).packed
 	}

@@ -182,7 +182,7 @@ func (x *Txn) pastBytes(key string) uint64 {
 
 // nextLease is a lease record after a change.
 func (x *Txn) nextLease(rec *leaseRecord, l *boardpb.Lease) *leaseRecord {
-	now := x.s.enc.packLease(x.b.name, l)
+	now := x.s.enc.repackLease(x.b.name, l, rec.current())
 	if rec == nil || begunAnew(rec, l) {
 		return &leaseRecord{now: now}
 	}

@@ -50,6 +50,8 @@ type waitOrder struct {
 	loops map[string][]uint64
 	ids   map[string]uint64
 
+	byPattern patternWaits // those of next once more
+
 	watched  map[uint64][]Watched // by number: what waits for news watch beside files, if anything
 	patterns int                  // in watched
 }
@@ -76,6 +78,9 @@ func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
 	}
 	for _, key := range ClaimedKeys(w.Claim) {
 		change(key + "\x00" + numberKey(w.Number))
+	}
+	if w.Next != nil {
+		b.wanted.byPattern.follow(w, there)
 	}
 	d := Deadline{w.UntilTMs, b.name, DeadlineWait, strconv.FormatUint(w.Number, 10)}
 	if there {
@@ -187,10 +192,8 @@ func (x *Txn) WaitsOf(loop string) (out []*boardpb.Wait) {
 	return out
 }
 
-// Waiting calls each, in the order in which they began, for the waits that a key may be for:
-// those that name it, and those of the next item, whose pattern is not looked at.
-func (x *Txn) Waiting(key string, each func(w *boardpb.Wait) bool) {
-	var named []string
+// numbersNaming lists the waits that name a key, as keys of their table.
+func (x *Txn) numbersNaming(key string) (named []string) {
 	from := key + "\x00"
 	x.b.wanted.keys.Ascend(from, func(at string) bool {
 		if len(at) != len(from)+8 || at[:len(from)] != from {
@@ -199,6 +202,24 @@ func (x *Txn) Waiting(key string, each func(w *boardpb.Wait) bool) {
 		named = append(named, at[len(from):])
 		return true
 	})
+	return named
+}
+
+// WaitsNaming lists the waiting claims that name a key, in the order in which they began. A wait that
+// this Txn began does not show.
+func (x *Txn) WaitsNaming(key string) (out []*boardpb.Wait) {
+	for _, number := range x.numbersNaming(key) {
+		if w, there := lookup(x, waitTable, number); there {
+			out = append(out, w)
+		}
+	}
+	return out
+}
+
+// Waiting calls each, in the order in which they began, for the waits that a key may be for:
+// those that name it, and those of the next item, whose pattern is not looked at.
+func (x *Txn) Waiting(key string, each func(w *boardpb.Wait) bool) {
+	named := x.numbersNaming(key)
 	call := func(number string) bool {
 		w, _ := lookup(x, waitTable, number)
 		return w == nil || each(w)
@@ -332,6 +353,9 @@ func ofOneKind(w *boardpb.Wait) bool {
 
 // AwaitedByName tells whether a waiting claim names the key. What this Txn staged does not show.
 func (x *Txn) AwaitedByName(key string) (found bool) {
+	if x.b.wanted.keys.Len() == 0 {
+		return false
+	}
 	prefix := key + "\x00"
 	x.b.wanted.keys.Ascend(prefix, func(at string) bool {
 		found = strings.HasPrefix(at, prefix)

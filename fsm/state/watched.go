@@ -114,24 +114,51 @@ func (x *Txn) Changes(o *boardpb.FileWait, loop string, after, to uint64) (refs 
 			refs = append(refs, ref)
 		}
 	}
-	log := &x.b.changes
+	log, inDoubt := &x.b.changes, watched
 	from := log.seekOr(after+1, 0)
-	if after < x.head.trimmedChange || (log.next-from)*uint64(len(watched)) > MaxChangesSeen {
-		return nil, false
+	beyond := func(most uint64) bool {
+		return len(inDoubt) > 0 && (after < x.head.trimmedChange || (log.next-from)*uint64(len(inDoubt)) > most)
 	}
-	for ; from < log.next; from++ {
-		ev := log.at(from)
-		if ev.Rev > to {
-			break
+	if beyond(MaxChangesSeen) {
+		if !x.AtLevel(Level3) {
+			return nil, false
 		}
-		look(ev)
+		inDoubt = slices.DeleteFunc(slices.Clone(watched), func(w Watched) bool { return x.unchangedSince(w, loop, after) })
+		if beyond(MaxChangesSearched) {
+			return nil, false
+		}
 	}
+	x.searchChanges(from, to, inDoubt, func(ev *boardpb.Event) bool { look(ev); return all })
 	if to >= x.Rev() {
 		for _, ev := range x.events {
 			look(ev)
 		}
 	}
 	return refs, all
+}
+
+// searchChanges calls each for the changes from an ordinal up to a rev that may concern what is watched.
+// It decodes only those in which the start of a pattern occurs. each must not keep the event.
+func (x *Txn) searchChanges(from, to uint64, watched []Watched, each func(*boardpb.Event) bool) {
+	log, ev := &x.b.changes, new(boardpb.Event)
+	prefixes := make([]string, len(watched))
+	for i, w := range watched {
+		prefixes[i] = w.names.Prefix()
+	}
+	for o := from; o < log.next && len(watched) > 0; o++ {
+		x.s.meter.spendLittle(int(o))
+		block, at := log.block(o), o%blockSize
+		if block.put[at].rev > to {
+			return
+		}
+		r := reader{b: block.textAt(at), share: true}
+		if !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.Contains(sharedString(r.b), prefix) }) {
+			continue
+		}
+		if r.event(ev); !each(ev) {
+			return
+		}
+	}
 }
 
 // changeOf is the ref of what an event changed, "" if it is the loop's own or not watched.

@@ -129,6 +129,8 @@ var rules = []rule{
 	{after: "timeout pending cancelled", step: "wait", tool: "To keep waiting, " + again},
 
 	// What is not there.
+	{after: "not_found", when: field("awaited"), step: "other_work", http: "take other work, or see who deleted it: GET /history/{key}",
+		tool: "To take other work, call bb_claim with next"},
 	{after: "not_found", when: ofLoop, step: "open_loop", http: "open a new loop with POST /loops",
 		shell: "raftboard loop open opens a loop; raftboard claims shows those that hold something; to do without one, unset RAFTBOARD_LOOP"},
 	{after: "not_found", when: ofBoard, step: "choose_board", shell: "raftboard board list", http: "GET /v1/boards lists the boards", tool: askUser},

@@ -1,0 +1,158 @@
+package board
+
+import (
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Serve answers the claims that wait for keys whose leases this Txn changed, those that wait longest
+// first. It runs after the last operation of a command, in its commit. What GrantsPerCommit leaves is
+// returned: it belongs into commits of its own, with ServeRest, before anything else runs.
+func Serve(x *state.Txn) (rest []string) {
+	keys := x.ChangedLeases()
+	if x.AtLevel(state.Level3) {
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !mayEndAWait(x, key) })
+		sortByUrgency(x, keys)
+	}
+	return ServeRest(x, keys)
+}
+
+// ServeRest goes on with the keys that Serve left.
+func ServeRest(x *state.Txn, keys []string) (rest []string) {
+	if !x.AtLevel(state.Level3) {
+		return serveFreeKeys(x, keys)
+	}
+	s := server{x: x, keys: keys}
+	for len(s.keys) > 0 && s.serve(s.keys[0]) {
+		s.keys = s.keys[1:]
+	}
+	return s.keys
+}
+
+// mayEndAWait leaves out the changes that no waiting claim cares about, such as a renewal.
+func mayEndAWait(x *state.Txn, key string) bool {
+	switch l := x.Lease(key); l.Status() {
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		return false
+	case boardpb.ItemStatus_ITEM_STATUS_READY:
+		return x.FirstWaitMatching(key) != nil || x.AwaitedByName(key)
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
+		return x.AwaitedByName(key) && x.LeaseBefore(key).GetGeneration() != l.Generation
+	}
+	return x.AwaitedByName(key)
+}
+
+// server gives each waiting claim the answer that a new claim would get, once that is not to wait.
+type server struct {
+	x      *state.Txn
+	keys   []string // still to serve
+	grants int
+}
+
+// serve goes through the waits for one key. It returns false if the commit is full first.
+func (s *server) serve(key string) (finished bool) {
+	x, named := s.x, s.x.WaitsNaming(key)
+	for {
+		w := x.FirstWaitMatching(key)
+		if w == nil && len(named) == 0 {
+			return true
+		}
+		l := x.Lease(key)
+		if l.GetQueuePos() == 0 {
+			w = nil
+		}
+		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.
+		for len(named) > 0 && (keepsOut(l, named[0]) || x.Wait(named[0].Number) == nil) {
+			named = named[1:]
+		}
+		if len(named) > 0 && (w == nil || named[0].Number < w.Number) {
+			w, named = named[0], named[1:]
+		}
+		if w == nil || s.grants == state.GrantsPerCommit {
+			return w == nil
+		}
+		if attempt(x, w, key) {
+			s.grants++
+			s.keys = append(s.keys, state.ClaimedKeys(w.Claim)...) // their new holder's loop may wait for them too
+		}
+	}
+}
+
+// keepsOut tells whether a lease is held against a claim. Its own loop renews it, and a takeover ends it.
+func keepsOut(l *boardpb.Lease, w *boardpb.Wait) bool {
+	return l.GetState() == held && l.Loop != w.Loop && (!w.Claim.Takeover || l.Owner != cmp.Or(w.ActingFor, w.Principal))
+}
+
+// attempt runs a waiting claim again now that a key changed, and tells whether it was granted. If
+// what is in its way may still go, it waits on.
+func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
+	x.As(command(x, w), func() {
+		r := refusedSince(x, w)
+		switch {
+		case r != nil:
+		case w.Next != nil:
+			r = grant(x, x.Space(key), key, x.Lease(key), w.Next.DurationMs)
+		case len(w.Claim.Keys) > 1 && x.AtLevel(state.Level3):
+			r = claimAllOrNone(x, w.Claim)
+		default:
+			r = claimNow(x, w.Claim)
+		}
+		if !passes(r) {
+			conclude(x, w, r)
+			ok = r.Outcome == boardpb.Outcome_OUTCOME_OK
+		}
+	})
+	return ok
+}
+
+// claimAllOrNone checks the limits before it grants the first key. A waiting claim shares its commit
+// with another command, so a refusal cannot discard what it has staged.
+func claimAllOrNone(x *state.Txn, o *boardpb.Claim) *boardpb.Result {
+	if r := inTheWay(x, o); r != nil {
+		return r
+	}
+	me := callerOf(x)
+	holds := x.Loop(me.loop).GetHolds()
+	for _, key := range o.Keys {
+		if l := x.Lease(key); l != nil && me.holds(l) {
+			continue
+		}
+		if holds++; holds > state.MaxLeases {
+			return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LEASES, Key: key, Got: state.MaxLeases, Limit: state.MaxLeases}
+		}
+	}
+	for made := 0; ; { // making room may drop the record of another one of the keys
+		unrecorded := slices.DeleteFunc(slices.Clone(o.Keys), func(key string) bool { return x.Lease(key) != nil })
+		if len(unrecorded) == made {
+			return claimNow(x, o)
+		}
+		made = len(unrecorded)
+		if r := RoomFor(x, unrecorded[0], uint64(made)*state.LeaseBytes); r != nil {
+			return r
+		}
+	}
+}
+
+// sortByUrgency makes waiting claims get the items that new claims would get.
+func sortByUrgency(x *state.Txn, keys []string) {
+	type item struct {
+		key   string
+		lease *boardpb.Lease
+	}
+	items := make([]item, len(keys))
+	for i, key := range keys {
+		items[i] = item{key, x.Lease(key)}
+	}
+	slices.SortFunc(items, func(a, b item) int {
+		if order := state.CompareQueued(a.lease, b.lease); order != 0 {
+			return order
+		}
+		return cmp.Compare(a.key, b.key)
+	})
+	for i, it := range items {
+		keys[i] = it.key
+	}
+}

@@ -1,0 +1,122 @@
+package board
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// This file ends the waits that no grant and no news ends.
+
+// expireWait ends a wait whose time is up.
+func expireWait(x *state.Txn, id string) {
+	number, _ := strconv.ParseUint(id, 10, 64)
+	w := x.Wait(number)
+	if w == nil || !x.WaitIsOver(w) {
+		return
+	}
+	if w.Files != nil {
+		Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Field: WokenTimeout, File: &boardpb.FileAnswer{Woken: true}})
+		return
+	}
+	x.As(command(x, w), func() {
+		var r *boardpb.Result
+		if w.Next != nil {
+			p, _ := state.ParsePattern(w.Next.Pattern)
+			spaces, _ := leasedSpaces(x.Schema(), p)
+			r = nothing(x, p, spaces, 0)
+		} else if r = inTheWay(x, w.Claim); r == nil {
+			serveAtDeadline(x, w)
+			return
+		}
+		if r.Code == boardpb.Code_CODE_UNSPECIFIED || !x.AtLevel(state.Level3) {
+			r.Outcome = boardpb.Outcome_OUTCOME_TIMEOUT
+		}
+		conclude(x, w, r)
+	})
+}
+
+// serveAtDeadline is for a claim that has nothing in its way when its time is up. If a key came free in
+// this advance of time, Serve gives it to whoever waited longest. Otherwise nothing will ever serve the
+// claim: below feature level 3, one whose own loop got the key was left waiting.
+func serveAtDeadline(x *state.Txn, w *boardpb.Wait) {
+	if !x.AtLevel(state.Level3) {
+		return
+	}
+	keys := state.ClaimedKeys(w.Claim)
+	for _, key := range keys {
+		endDelay(x, key) // its own deadline may stand behind that of the wait
+	}
+	if !slices.ContainsFunc(keys, func(key string) bool { return x.Lease(key).Status() != x.LeaseBefore(key).Status() }) {
+		attempt(x, w, "")
+	}
+}
+
+// endWaits ends waits that will not be served: of a loop that is over or silent, or with loop ""
+// all of a board that is closed, or was restored.
+func endWaits(x *state.Txn, loop string, why *boardpb.Result) {
+	for _, w := range x.WaitsOf(loop) {
+		r := &boardpb.Result{Outcome: why.Outcome, Code: why.Code, Field: why.Field, Limit: why.Limit, Loop: why.Loop}
+		if w.Files != nil && why.Code == boardpb.Code_CODE_STOPPING {
+			Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Field: WokenStopping, File: &boardpb.FileAnswer{Woken: true}})
+			continue
+		}
+		x.As(command(x, w), func() { conclude(x, w, r) })
+	}
+}
+
+// fieldAwaited is the case of `not_found` in which an item was deleted while the claim waited for it.
+const fieldAwaited = "awaited"
+
+func explainAwaited(r *boardpb.Result) (message, hint string) {
+	return fmt.Sprintf("%s was deleted while this claim waited for it; nothing was claimed", r.Key),
+		"take other work, or see who deleted it: raftboard history " + r.Key
+}
+
+// refuseWaitsFor ends the claims that wait for a deleted item, which would otherwise get its key as a
+// plain lock. input is the version that posted it. The holder of a lock may write a value and delete it
+// again: that is no item to those who wait for the lock.
+func refuseWaitsFor(x *state.Txn, o *boardpb.Delete, input *boardpb.Entry) {
+	if !x.AtLevel(state.Level3) || o.Generation > 0 && input.GetGeneration() == o.Generation {
+		return
+	}
+	for _, w := range x.WaitsNaming(o.Key) {
+		Conclude(x, w, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key, Field: fieldAwaited})
+	}
+}
+
+// refuseStrandedWaits ends the waits that new settings would not let begin.
+func refuseStrandedWaits(x *state.Txn) {
+	if !x.AtLevel(state.Level3) {
+		return
+	}
+	for _, w := range x.WaitsOf("") {
+		x.As(command(x, w), func() {
+			if r := firstBad(Offered(x), outsideSchema(x, w)); r != nil {
+				conclude(x, w, r)
+			}
+		})
+	}
+	CountIdle(x)
+}
+
+// outsideSchema refuses a wait for which the board has no namespace, or returns nil.
+func outsideSchema(x *state.Txn, w *boardpb.Wait) (r *boardpb.Result) {
+	if w.Next != nil {
+		p, _ := state.ParsePattern(w.Next.Pattern)
+		_, r = leasedSpaces(x.Schema(), p)
+		return r
+	}
+	if pattern := x.Undeclared(w.Files); pattern != "" {
+		return &boardpb.Result{Code: boardpb.Code_CODE_UNDECLARED_NAMESPACE, Key: pattern}
+	}
+	for _, key := range state.ClaimedKeys(w.Claim) {
+		if _, r = leasedSpace(x, key); r != nil {
+			return r
+		}
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package state
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"hash"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An item changes whenever one of its prerequisites is done, and its digest covers the list of them all.
+// To hash that list each time would cost the square of its length. Only the count behind the list changes,
+// so the record keeps the state of the hash at the end of the list. No digest depends on this.
+
+// manyNeeds is the length from which that is worth its memory.
+const manyNeeds = 32
+
+// needsHash is the hash of a lease up to the end of its needs. It never changes.
+type needsHash struct {
+	head  []byte // what was hashed in front of the needs
+	needs []string
+	state hash.Cloner
+}
+
+// covers compares lists by identity: the states of a lease share theirs.
+func (h *needsHash) covers(head []byte, needs []string) bool {
+	return h != nil && len(h.needs) == len(needs) && &h.needs[0] == &needs[0] && bytes.Equal(h.head, head)
+}
+
+func (h *needsHash) resume() hash.Hash {
+	state, err := h.state.Clone()
+	if err != nil {
+		panic("state: SHA-256 cannot be cloned: " + err.Error())
+	}
+	return state
+}
+
+// repackLease is packLease for the state of a lease that follows another one, which may be nil.
+func (e *encoder) repackLease(board string, v *boardpb.Lease, before *packed) *packed {
+	if len(v.Needs) < manyNeeds || v.Unmet == 0 {
+		return e.packLease(board, v)
+	}
+	var h *needsHash
+	if before != nil && before.large() != nil {
+		h = before.large().needsHash
+	}
+	if e.writeLeaseHead(board, v); !h.covers(e.b, v.Needs) {
+		h = &needsHash{head: bytes.Clone(e.b), needs: v.Needs}
+		e.writeNeeds(v)
+		e.meter.spend(len(e.b) / bytesPerWork)
+		state := sha256.New()
+		state.Write(e.b)
+		h.state = state.(hash.Cloner)
+	}
+	e.b = e.b[:0]
+	e.writeLeaseTail(v)
+	e.meter.spend(2)
+	state := h.resume()
+	state.Write(e.b)
+	sum := state.Sum(e.b[:0])
+	header := leaseHeader(v, Sum{binary.BigEndian.Uint64(sum[:8]), binary.BigEndian.Uint64(sum[8:16])})
+	return &(&large{packed: header, lease: CloneLease(v), needsHash: h}).packed
+}

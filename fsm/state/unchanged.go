@@ -1,0 +1,108 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A wait may begin further back than the feed reaches, or than one command should read of it. From
+// feature level 3 on, the records that it watches then show whether it has missed anything.
+
+// sinceCheck looks for records that changed after a rev. It gives up when it has looked at too many.
+type sinceCheck struct {
+	b     *board
+	names Pattern
+	loop  string // whose own writes are no news
+	rev   uint64
+	left  int
+}
+
+// unchangedSince tells whether the committed records prove that no other loop changed what is watched after a rev.
+func (x *Txn) unchangedSince(w Watched, loop string, rev uint64) bool {
+	c := &sinceCheck{b: x.b, names: w.names, loop: loop, rev: rev, left: MaxRecordsSeen}
+	switch w.surface {
+	case boardpb.Surface_SURFACE_KV:
+		return c.noneForgotten() && c.marksAreOld() && allMatching(c, entryTable.on(x.b), c.versionsAreKnown)
+	case boardpb.Surface_SURFACE_LEASE:
+		return c.noneForgotten() && allMatching(c, leaseTable.on(x.b), func(l *leaseRecord) bool { return l.now.Rev <= rev })
+	case boardpb.Surface_SURFACE_PHASE:
+		return x.b.head.executionRev <= rev && allMatching(c, phaseTable.on(x.b), func(p *phaseRecord) bool { return p.now.Rev <= rev })
+	}
+	return c.deskIsSilent()
+}
+
+// look counts one record, and tells whether the check may go on.
+func (c *sinceCheck) look() bool {
+	c.b.meter.spend(1)
+	c.left--
+	return c.left >= 0
+}
+
+// allMatching tells whether every record with a watched name passes a test.
+func allMatching[V any](c *sinceCheck, t *Table[V], test func(V) bool) bool {
+	if c.names.Literal() {
+		v, found := t.get(c.names.text)
+		return !found || test(v)
+	}
+	prefix, all := c.names.Prefix(), true
+	t.index.Ascend(prefix, func(name string, r *Record[V]) bool {
+		if !strings.HasPrefix(name, prefix) {
+			return false
+		}
+		all = c.look() && (!c.names.Match(name) || test(r.newest()))
+		return all
+	})
+	return all
+}
+
+// noneForgotten rules out that a watched key changed and then left no record, as a purged one does.
+func (c *sinceCheck) noneForgotten() bool {
+	if c.b.head.forgottenRev <= c.rev {
+		return true
+	}
+	k, _ := entryTable.on(c.b).get(c.names.text)
+	return k != nil && k.versions[0].Rev <= c.rev
+}
+
+// versionsAreKnown tells whether each version after the rev is retained, and is the loop's own.
+func (c *sinceCheck) versionsAreKnown(k *Key) bool {
+	var e boardpb.Entry
+	for i := len(k.versions) - 1; i >= 0; i-- {
+		if k.versions[i].Rev <= c.rev {
+			return true
+		}
+		if k.versions[i].readEntry(&e); e.Loop != c.loop || !c.look() {
+			return false
+		}
+	}
+	return e.First
+}
+
+// marksAreOld rules out invalidations, which change no version.
+func (c *sinceCheck) marksAreOld() bool {
+	from, old := Ref{Kind: RefKey, Key: c.names.Prefix()}.String(), true
+	markTable.on(c.b).index.Ascend(from, func(text string, r *Record[*boardpb.Invalidation]) bool {
+		if !strings.HasPrefix(text, from) {
+			return false
+		}
+		ref, _ := ParseRef(text)
+		old = c.look() && (r.newest().Rev <= c.rev || r.newest().Loop == c.loop || !c.names.Match(ref.Key))
+		return old
+	})
+	return old
+}
+
+// deskIsSilent goes back from the newest message. One that was archived has left a later digest at its desk.
+func (c *sinceCheck) deskIsSilent() bool {
+	silent := true
+	messageTable.on(c.b).index.Reverse(func(_ string, r *Record[*boardpb.Posted]) bool {
+		m := r.newest().Message
+		if m.Rev <= c.rev {
+			return false
+		}
+		silent = c.look() && !c.names.Match(m.Desk)
+		return silent
+	})
+	return silent
+}
