@@ -15,6 +15,15 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// levelSteps raises the feature level one at a time. A binary of level 2 stops at a level that it does not know
+// only if the cluster is at level 2 by then. At level 1 it would refuse the command and go on with the old rules.
+func levelSteps(from, to uint32) (steps []*boardpb.Command) {
+	for level := max(from, 1) + 1; level <= to; level++ {
+		steps = append(steps, levelCommand(level))
+	}
+	return steps
+}
+
 func levelCommand(level uint32) *boardpb.Command {
 	return &boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: level}}}
 }
@@ -70,7 +79,12 @@ func (n *Node) raiseLevel(ctx context.Context, servers []raft.Server) (raised bo
 		return false, nil
 	}
 	n.log.Info("raising the feature level: older binaries can no longer run in this cluster", "feature_level", level)
-	return true, n.internal(ctx, levelCommand(level))
+	for _, step := range levelSteps(cluster.GetLevel(), level) {
+		if err := n.internal(ctx, step); err != nil {
+			return true, err
+		}
+	}
+	return true, nil
 }
 
 func (n *Node) confirmLevel(ctx context.Context, id raft.ServerID, level uint32) error {

@@ -407,11 +407,15 @@ func (n *Node) encodeLead(l lead) ([]byte, error) {
 	if level <= 1 {
 		return encodeBatch(stamp, open)
 	}
-	raise, err := encodeCommand(levelCommand(level))
-	if err != nil {
-		return nil, err
+	commands := [][]byte{open}
+	for _, step := range levelSteps(1, level) {
+		raise, err := encodeCommand(step)
+		if err != nil {
+			return nil, err
+		}
+		commands = append(commands, raise)
 	}
-	return encodeBatchAs(fsm.LevelFormat, stamp, open, raise)
+	return encodeBatchAs(fsm.LevelFormat, stamp, commands...)
 }
 
 // sendLead opens a leadership, or reopens one after a long stall. It carries no time. When it

@@ -57,6 +57,43 @@ func TestANewClusterRaisesItsLevelInItsFirstEntry(t *testing.T) {
 	})
 }
 
+// The released binary of level 2 goes on after a step from level 1 to level 3, which it takes for a refused command.
+func TestTheLevelRisesOneAtATime(t *testing.T) {
+	for _, hold := range []uint32{0, 1} {
+		bubble(t, func(t *testing.T) {
+			var reached atomic.Uint32
+			c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) {
+				cfg.MaxFeatureLevel = hold
+				cfg.Trace = func(r fsm.TraceRecord) {
+					if level := r.Command.GetLevel().GetLevel(); level > 0 && level > max(reached.Swap(level), 1)+1 {
+						t.Errorf("entry %d skips a level on its way to %d", r.Index, level)
+					}
+				}
+			}})
+			c.Kill(0)
+			hold = 0
+			c.Restart(0)
+			(&heldCluster{Cluster: c, t: t}).settlesAt(fsm.MaxLevel)
+		})
+	}
+}
+
+func TestTheLevelRisesAsFarAsTheLowestHoldAllows(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := startHeld(t, map[int]uint32{1: 2, 2: 1})
+		c.settlesAt(1)
+		c.restartWith(2, 0)
+		c.settlesAt(2)
+		limited := &boardpb.Command{Board: "default", Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/a", MaxAttempts: 2}}}
+		r := newParticipant(t, lines(c.Cluster), "w1", c.Follower()).do(limited)
+		if r.Code != boardpb.Code_CODE_NOT_ACTIVE || r.Limit != 3 || !strings.Contains(r.Hint, "restart "+c.Members[1].Name+" with") {
+			t.Errorf("at level 2: %v", r)
+		}
+		c.restartWith(1, 0)
+		c.settlesAt(fsm.MaxLevel)
+	})
+}
+
 func TestOneNodeHoldsTheLevelAndTheRefusalNamesIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := startHeld(t, map[int]uint32{2: 1})

@@ -21,7 +21,7 @@ var partTable = new(plainTable[*boardpb.RestorePart]) // constant: by number, on
 const RestoredGenerations = 1 << 40
 
 // ErrLevel says that a board has records of a feature level that the cluster has not reached.
-var ErrLevel = errors.New("it was saved at feature level 2, and this cluster is at level 1")
+var ErrLevel = errors.New("it was saved at a higher feature level than this cluster has")
 
 // Part is the newest part of the restore that is under way, or nil. There is one at a time.
 func (x *Txn) Part() *boardpb.RestorePart { return x.s.boards[ClusterBoard].newestPart() }
@@ -85,7 +85,7 @@ func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err err
 		if r.Board != name || r.GetHead() != nil && r.GetHead().Name != name || r.GetDigest() != nil || r.GetRestorePart() != nil || isOfJob(r) {
 			return nil, fmt.Errorf("record %d is not of board %s", len(records)+1, name)
 		}
-		if !s.AtLevel(Level2) && RecordLevel(r) == Level2 { // an older node finds another digest, and refuses too
+		if !s.AtLevel(boardpb.MaxLevel) && RecordLevel(r) > max(s.cluster.Level, 1) { // an older node finds another digest, and refuses too
 			return nil, ErrLevel
 		}
 		records = append(records, r)
