@@ -52,7 +52,6 @@ type boardClock struct {
 	last    time.Duration // monotonic, of the last sample
 	cut     time.Duration // what the stall that lasts has cut so far
 	resume  bool          // a stall cut more than maxCut: nothing is stamped
-	wall    int64         // ms, never decreasing
 	stampAt time.Duration // monotonic, of the last stamp
 	pending map[uint64]time.Duration
 	nextID  uint64
@@ -63,14 +62,13 @@ func newBoardClock(c Clock) *boardClock {
 }
 
 // start runs the clock from board time t (ms) in a term, when its Lead was applied.
-func (c *boardClock) start(term uint64, t, wall int64) {
+func (c *boardClock) start(term uint64, t int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.term, c.board = term, time.Duration(t)*time.Millisecond
 	c.last = c.source.Mono()
 	c.stampAt = c.last
 	c.cut, c.resume = 0, false
-	c.wall = max(c.wall, wall)
 }
 
 // runs tells whether board time runs on the Lead of a term.
@@ -129,12 +127,12 @@ func (c *boardClock) stamp(term uint64) (t, wall int64, state stampState) {
 	case c.resume:
 		return 0, 0, stalled
 	}
-	c.wall = max(c.wall, c.source.Wall().UnixMilli())
+	wall = c.source.Wall().UnixMilli()
 	c.stampAt = c.last
 	if planted.Bug("M9") { // the bug: the wall clock for board time
-		return c.source.Wall().UnixMilli(), c.wall, stamped
+		return wall, wall, stamped
 	}
-	return c.board.Milliseconds(), c.wall, stamped
+	return c.board.Milliseconds(), wall, stamped
 }
 
 // sinceStamp is how long ago the last stamp was taken.
@@ -160,3 +158,6 @@ func (c *boardClock) finish(id uint64) {
 	c.sampleLocked()
 	delete(c.pending, id)
 }
+
+// Wall is this node's wall clock, with which it stamps entries while it leads.
+func (n *Node) Wall() time.Time { return n.clock.source.Wall() }

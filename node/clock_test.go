@@ -14,7 +14,7 @@ type handClock struct {
 func runningClock() (*boardClock, *handClock) {
 	h := &handClock{wall: time.UnixMilli(1_000_000)}
 	c := newBoardClock(Clock{Wall: func() time.Time { return h.wall }, Mono: func() time.Duration { return h.mono }})
-	c.start(3, 5000, 0)
+	c.start(3, 5000)
 	return c, h
 }
 
@@ -57,7 +57,7 @@ func TestALongPauseIsStampedOnlyAfterAResumedLead(t *testing.T) {
 	if _, _, state := c.stamp(3); state != stalled {
 		t.Fatalf("a stamp after a pause of 10 s: %v, expected none", state)
 	}
-	c.start(3, 5100, 0)
+	c.start(3, 5100)
 	if got := boardTime(t, c); got != 5100 {
 		t.Errorf("board time %d after the Lead, expected the time applied", got)
 	}
@@ -108,13 +108,13 @@ func TestAStallOfManySamplesIsOneStall(t *testing.T) {
 	}
 }
 
-func TestT27AWallClockThatStepsMovesNoBoardTimeAndIsNeverShownGoingBack(t *testing.T) {
+func TestT27AWallClockThatStepsMovesNoBoardTimeAndIsStampedAsItIs(t *testing.T) {
 	c, h := runningClock()
 	_, before, _ := c.stamp(3)
 	h.wall = h.wall.Add(-time.Hour)
 	h.mono += 100 * time.Millisecond
 	at, after, _ := c.stamp(3)
-	if at != 5100 || after < before {
+	if at != 5100 || after != before-time.Hour.Milliseconds() {
 		t.Errorf("board time %d, wall time %d after %d", at, after, before)
 	}
 	h.wall = h.wall.Add(3 * time.Hour)

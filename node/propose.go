@@ -397,7 +397,7 @@ func (n *Node) deliver(batch []*proposal, applied *fsm.Applied, err error) {
 // encodeLead writes the entry that opens a leadership. In a new cluster the same entry raises the
 // feature level, so that no write of a client runs under older rules.
 func (n *Node) encodeLead(l lead) ([]byte, error) {
-	stamp := &boardpb.Stamp{Term: l.term}
+	stamp := &boardpb.Stamp{Term: l.term, WallMs: n.Wall().UnixMilli()} // it tells two elections of one term apart
 	open, err := encodeCommand(&boardpb.Command{Actor: board.SystemActor(),
 		Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: n.cfg.ID, Resumed: l.resumed}}})
 	if err != nil {
@@ -418,14 +418,13 @@ func (n *Node) encodeLead(l lead) ([]byte, error) {
 	return encodeBatchAs(fsm.LevelFormat, stamp, commands...)
 }
 
-// sendLead opens a leadership, or reopens one after a long stall. It carries no time. When it
+// sendLead opens a leadership, or reopens one after a long stall. It carries no board time. When it
 // is applied, board time runs on from the time applied.
 func (p *proposer) sendLead(l lead) {
 	n := p.n
 	done := func(ok bool) {
 		if ok {
-			v := n.fsm.View()
-			n.clock.start(l.term, v.T(), v.Wall())
+			n.clock.start(l.term, n.fsm.View().T())
 		}
 		p.mu.Lock()
 		p.leading = false

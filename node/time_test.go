@@ -196,7 +196,7 @@ func TestT27N12WallClocksThatDifferAndJumpDecideNothing(t *testing.T) {
 		}})
 		c.WaitLeader()
 		w := newWorker(t, c, "w", "claims/x", 15*time.Second)
-		lastT, lastWall := int64(0), int64(0)
+		lastT := int64(0)
 		for round := range 12 {
 			leader := c.WaitLeader()
 			clocks[leader.Index].wall.Add(int64([]time.Duration{-time.Hour, 2 * time.Hour, -3 * time.Hour}[round%3]))
@@ -204,10 +204,11 @@ func TestT27N12WallClocksThatDifferAndJumpDecideNothing(t *testing.T) {
 				t.Fatalf("round %d: the lease was lost", round)
 			}
 			v := leader.Node.View()
-			if v.T() < lastT || v.Wall() < lastWall || v.T() > lastT+60_000 {
-				t.Errorf("round %d: board time %d after %d, wall time %d after %d", round, v.T(), lastT, v.Wall(), lastWall)
+			off := leader.Node.Wall().Sub(time.UnixMilli(v.Wall())).Abs()
+			if v.T() < lastT || v.T() > lastT+60_000 || off > time.Second {
+				t.Errorf("round %d: board time %d after %d, wall time %v from the leader's clock", round, v.T(), lastT, off)
 			}
-			lastT, lastWall = v.T(), v.Wall()
+			lastT = v.T()
 			time.Sleep(3 * time.Second)
 			if round%4 == 3 {
 				if err := leader.Node.StepDown(context.Background(), ""); err != nil {

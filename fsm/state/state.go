@@ -92,13 +92,14 @@ func (s *State) SetCluster(change func(c *boardpb.ClusterRecord)) {
 	s.hashRecord()
 }
 
-// SetTime moves both times forward, never backwards (SPEC F-3).
+// SetTime moves board time forward, never backwards (SPEC F-3), and wall time as nextWall says.
 func (s *State) SetTime(t, wall int64) {
-	if t <= s.cluster.TMs && wall <= s.cluster.WallMs && !planted.Bug("M9") {
+	wall = s.nextWall(wall)
+	if t <= s.cluster.TMs && wall == s.cluster.WallMs && !planted.Bug("M9") {
 		return
 	}
 	c := cloneCluster(s.cluster)
-	c.TMs, c.WallMs = max(t, c.TMs), max(wall, c.WallMs)
+	c.TMs, c.WallMs = max(t, c.TMs), wall
 	if planted.Bug("M9") && t > 0 { // the bug: the leader's wall clock is taken as it is
 		c.TMs = t
 	}

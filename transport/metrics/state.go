@@ -81,6 +81,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.gauge("raftboard_disk_free_bytes", "Free space on the volume of the data directory.", float64(free))
 		o.gauge("raftboard_disk_required_bytes", "The free space below which this node refuses writes.", float64(required))
 	}
+	o.gauge("raftboard_clock_seconds", "This node's wall clock, in seconds since 1970.", float64(now.Node.Wall().UnixMilli())/1000)
 	o.raft(now.Node.Status(), now.NameOf)
 	view := now.Node.View()
 	var rest totals

@@ -42,7 +42,7 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 	c.Flags().StringSliceVar(&roles, "role", []string{"worker"}, strings.Join(roleWords(), ", "))
 	c.Flags().StringSliceVar(&cred.Boards, "boards", nil, "boards it reaches; none: all")
 	c.Flags().StringSliceVar(&cred.Keys, "keys", nil, "patterns of keys it reaches, and then nothing else on these boards; none: everything")
-	c.Flags().DurationVar(&ttl, "ttl", 0, "how long it holds; 0: until it is revoked")
+	c.Flags().DurationVar(&ttl, "ttl", 0, "how long it holds, not counting time in which the cluster is down; 0: until it is revoked")
 	c.Flags().StringVar(&cred.Certificate, "certificate", "", "instead of a token: a URI or DNS name that a client's certificate is for")
 	return c
 }

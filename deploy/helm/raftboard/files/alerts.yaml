@@ -107,6 +107,16 @@ groups:
           summary: The nodes have run different versions for an hour.
           runbook_url: docs/upgrade.md
 
+      - alert: RaftboardClockSkew
+        expr: >-
+          max by (namespace, job) (raftboard_clock_seconds{job="raftboard"} - timestamp(raftboard_clock_seconds{job="raftboard"}))
+          - min by (namespace, job) (raftboard_clock_seconds{job="raftboard"} - timestamp(raftboard_clock_seconds{job="raftboard"})) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The clocks of two nodes differ by more than 2 s. `raftboard status` names them.
+          runbook_url: docs/operate.md#clocks
+
       - alert: RaftboardBoardNearlyFull
         expr: max by (namespace, job) (raftboard_fullest_board_ratio{job="raftboard"}) >= 0.8
         for: 5m

@@ -220,3 +220,17 @@ tests:
             exp_annotations:
               summary: Workers on board b keep losing their leases.
               runbook_url: docs/monitoring.md#work-is-stuck
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_clock_seconds{job="raftboard",instance="n1"}', values: 100+60x80}
+      - {series: 'raftboard_clock_seconds{job="raftboard",instance="n2"}', values: 101+60x19 1303+60x60}
+    alert_rule_test:
+      - {alertname: RaftboardClockSkew, eval_time: 24m}
+      - alertname: RaftboardClockSkew
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: The clocks of two nodes differ by more than 2 s. `raftboard status` names them.
+              runbook_url: docs/operate.md#clocks

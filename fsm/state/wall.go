@@ -1,0 +1,15 @@
+package state
+
+import "raftboard/internal/planted"
+
+// WallSlackMs is how far the leader's clock may be behind wall time before wall time follows it back. Within that,
+// wall time stands still, so that ordinary skew between nodes keeps timestamps in order.
+const WallSlackMs = 2000
+
+// nextWall is wall time after a stamp. A stamp of 0 carries none.
+func (s *State) nextWall(stamp int64) int64 {
+	if stamp > 0 && stamp < s.cluster.WallMs-WallSlackMs && s.AtLevel(Level3) && !planted.Bug("M46") {
+		return stamp
+	}
+	return max(stamp, s.cluster.WallMs)
+}
