@@ -21,7 +21,8 @@ import (
 // opens a loop instead.
 //
 // Reads through one Client never go backwards: no answer shows a lower revision than an
-// earlier answer about the same board did, whatever node gave it.
+// earlier answer about the same board did, whatever node gave it. If the cluster itself has
+// gone back, the call fails with ErrRevWentBack.
 type Board struct {
 	writes
 	c    *Client
@@ -30,6 +31,7 @@ type Board struct {
 	mu          sync.Mutex
 	incarnation string // of the board this handle is bound to, once known
 	rev         uint64 // highest revision any answer showed
+	wentBack    string // how the revision fell, once it has
 	leases      map[leaseID]*Lease
 	shown       map[leaseID]time.Time // endings already told, and when each was last mentioned
 	sweepAt     int                   // the size of shown at which old entries are dropped
@@ -172,9 +174,16 @@ func (b *Board) address(ctx context.Context, cmd *boardpb.Command) {
 // resubmit sends a complete command, perhaps not for the first time, and takes from its
 // answer what the handle keeps.
 func (b *Board) resubmit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	seen, err := b.beginCall()
+	if err != nil {
+		return answer{}, err
+	}
 	ans, err := b.c.do(ctx, cmd)
 	if err != nil {
 		return ans, err
+	}
+	if err := b.checkResult(seen, cmd, ans.result); err != nil {
+		return answer{}, err
 	}
 	b.observe(cmd, ans.result)
 	return ans, nil
@@ -239,7 +248,14 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 	if opts.Consistency == AtLeast {
 		req.AtLeastRev = max(opts.AtLeast, b.Rev(), opts.AtRev)
 	}
+	seen, err := b.beginCall()
+	if err != nil {
+		return nil, Read{}, err
+	}
 	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want})
+	if err == nil {
+		err = b.checkRead(seen, opts, ans.read)
+	}
 	if err != nil {
 		return nil, Read{}, err
 	}

@@ -226,7 +226,7 @@ func (w *Watch) run() {
 		}
 		if final(err) {
 			if !w.b.c.tokens().replaced(token, err) {
-				w.end(err)
+				w.end(w.explainRefusal(err))
 				return
 			}
 			err = errTokenReplaced

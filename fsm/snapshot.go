@@ -164,13 +164,9 @@ func VerifySnapshot(r io.Reader) (*boardpb.SnapshotHeader, error) {
 // readFrames calls each for the bytes of every record, which are valid until it returns.
 func readFrames(r io.Reader, each func(body []byte) error) (*boardpb.SnapshotHeader, error) {
 	in := &frameReader{r: bufio.NewReaderSize(r, 256<<10), sum: sha256.New()}
-	header := &boardpb.SnapshotHeader{}
-	body, err := in.next()
-	if err != nil || body == nil {
-		return nil, cmp.Or(err, errTruncated)
-	}
-	if err := unmarshal(body, header); err != nil {
-		return nil, errors.Join(errTruncated, err)
+	header, err := in.header()
+	if err != nil {
+		return nil, err
 	}
 	if header.Format != Format {
 		return nil, fmt.Errorf("the snapshot has format %d, this binary knows %d: %w", header.Format, Format, ErrNewer)

@@ -35,7 +35,7 @@ func checkAccess(dir string) error {
 
 func tryOpen(path string) error {
 	mode := os.O_RDONLY
-	if ext := filepath.Ext(path); ext == ".db" || ext == ".wal" { // the others are replaced, never changed
+	if ext := filepath.Ext(path); ext == ".db" || ext == ".wal" || filepath.Base(path) == markFileName { // the others are replaced, never changed
 		mode = os.O_RDWR
 	}
 	f, err := os.OpenFile(path, mode, 0)

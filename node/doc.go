@@ -47,6 +47,7 @@
 //	membership.go  P5, P25
 //	status.go      P15       how far back the log reaches, and what a restore takes
 //	digest.go      the second line behind all of them: nodes that differ are found and stopped
+//	lostwrites.go  a leader that lacks committed entries is refused; committed.go: which those are
 //	node.go        P15, P34, P37: every setting of the library in raftConfig
 //
 // # Where the time goes
@@ -67,6 +68,7 @@
 //	raft/log.db        the log where identity.json says boltdb
 //	raft/wal/          the log where it says wal: package wal
 //	raft/stable.db     current term and vote, bbolt
+//	raft/committed     the newest entry that the node applied; older binaries ignore it
 //	raft/snapshots/    the newest three snapshots, with checksums
 //	addresses.json     the address book of the transport
 //

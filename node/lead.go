@@ -72,6 +72,7 @@ func (n *Node) openLeadership() (ready bool) {
 		}
 		return false
 	}
+	n.history.leads()
 	term := n.raft.CurrentTerm()
 	if at, ok := n.readyTerm(); !ok || at != term || !n.clock.runs(term) {
 		n.proposer.requestLead(lead{term: term})

@@ -109,6 +109,8 @@ type Node struct {
 	restores  *watchedFSM
 	stores    Stores // as raft sees them, without its cache
 	cuts      *guardedLog
+	marker    commitMarker
+	history   historyGuard
 	sentinel  *sentinel
 	transport *guardedTransport
 	clock     *boardClock
@@ -182,6 +184,8 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 		Unheard:  func() bool { return n.proposer.awaited.Load() == 0 },
 		Diverged: func(index uint64, _, _ [16]byte) { n.suspect(index) }})
 	n.restores, n.transfer.n = &watchedFSM{FSM: n.fsm, n: n, took: -1}, n
+	n.marker.n, n.history.n, n.transport.intercept = n, n, n.history.intercept
+	n.marker.load(s.Mark)
 	if err := n.prepare(s); err != nil {
 		n.end()
 		return nil, err
@@ -199,6 +203,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.succeedLoop)
 	n.loops.Go(n.catchUpLoop)
 	n.loops.Go(n.snapshotLoop)
+	n.loops.Go(n.marker.syncLoop)
 	n.loops.Go(n.fence.run)
 	n.loops.Go(n.asks.run)
 	return n, nil
@@ -405,6 +410,9 @@ func (n *Node) Close(ctx context.Context) error {
 	n.fsm.Close()
 	n.roles.end()
 	n.loops.Wait()
+	if n.Failure() == nil { // else the disk may hang
+		n.marker.sync()
+	}
 	last, cancelLast := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancelLast()
 	n.futures.wait(last)

@@ -23,6 +23,9 @@ func (g *guardedTransport) receive() {
 				rpc.Respond(nil, err)
 				continue
 			}
+			if g.intercept != nil && g.intercept(&rpc) {
+				continue
+			}
 			select {
 			case g.received <- rpc:
 			case <-g.closed:

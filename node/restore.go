@@ -38,8 +38,12 @@ type install struct {
 	index uint64        // of the snapshot
 }
 
-// ApplyBatch tells how long it took, if anybody wants to know.
+// ApplyBatch moves the commit mark before raft answers anybody, and tells how long it took, if anybody wants to know.
 func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
+	if !w.n.marker.admit(logs) {
+		return make([]any, len(logs))
+	}
+	defer w.n.marker.advance()
 	if w.n.cfg.Applied == nil {
 		return w.FSM.ApplyBatch(logs)
 	}
@@ -75,6 +79,7 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	if err := w.FSM.Restore(rc); err != nil {
 		return err
 	}
+	w.n.marker.advance()
 	index, known := uint64(0), opened != nil
 	if known {
 		index = opened.index

@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+const unappliedHint = "try again, or at another node; if the majority is lost for good, see raftboard recover --help"
+
 // Snapshot takes a snapshot of the state and opens it. The caller closes the reader.
 func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint64, err error) {
 	if low := n.space.low.Load(); low != nil { // a snapshot that fills the disk would end the node
@@ -27,7 +29,7 @@ func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint6
 	meta, r, err := open()
 	if err != nil {
 		return nil, 0, 0, &NotDone{Why: "no snapshot can be opened: " + err.Error(), Cause: err,
-			Hint: "try again, or at another node; if the majority is lost for good, see raftboard recover --help"}
+			Hint: unappliedHint}
 	}
 	return r, meta.Index, meta.Term, nil
 }
@@ -49,4 +51,13 @@ func (n *Node) openStoredSnapshot() (*raft.SnapshotMeta, io.ReadCloser, error) {
 		}
 	}
 	return n.stores.Snapshots.Open(metas[0].ID)
+}
+
+// Replaying returns a *NotDone while the state is older than it was before this node restarted. A node applies its
+// log only when a leader has told it to.
+func (n *Node) Replaying() error {
+	if before, now := n.marker.mark.Load().Index, n.fsm.Applied(); now < before {
+		return &NotDone{Why: fmt.Sprintf("this node has not applied its log yet, from entry %d on", now+1), Hint: unappliedHint}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -60,7 +61,7 @@ func (n *Node) Status() Status {
 	}
 	s.LastRestore, s.SlowestStore = n.restores.restoreTook(), time.Duration(n.sentinel.stall.worst.Load())
 	s.SnapshotsSent = n.transport.sent.Load()
-	s.Warning = n.snapshotWarning(s.SnapshotIndex)
+	s.Warning = cmp.Or(n.lostWritesWarning(), n.snapshotWarning(s.SnapshotIndex))
 	n.statusMembers(&s)
 	return s
 }

@@ -29,6 +29,7 @@ type Stores struct {
 	Log       raft.LogStore
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
+	Mark      MarkStore    // nil: the node does not know after a restart what was committed
 	Close     func() error // may be nil
 	// Free answers the bytes that are free on the volume; nil: space is not watched.
 	Free  func() (uint64, error)
@@ -90,7 +91,10 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	if err := errors.Join(syncDir(base), syncDir(d.path), d.markState()); err != nil {
 		return Stores{}, errors.Join(err, closeBoth())
 	}
-	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Close: closeBoth, Free: func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
+	mark := &markFile{path: filepath.Join(base, markFileName)}
+	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Mark: mark,
+		Close: func() error { return errors.Join(closeBoth(), mark.Close()) },
+		Free:  func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
 }
 
 // dropUnfinished removes snapshots that a process was writing when it ended. The library passes them over

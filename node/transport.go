@@ -64,6 +64,8 @@ type guardedTransport struct {
 
 	raftLog   *raftlog.Logger // is told who answers
 	offerWait time.Duration   // bounds TimeoutNow, unless it is zero
+	// intercept, unless it is nil, may answer a request in raft's place.
+	intercept func(*raft.RPC) (answered bool)
 
 	mu        sync.Mutex
 	announced uint64 // the newest commit
@@ -87,6 +89,7 @@ type contact struct {
 	log     uint64 // how far its log is the leader's of that term,
 	commit  uint64 // and how much of it the peer knows as committed
 	telling bool   // an announcement is on its way
+	refuses bool   // it holds committed entries that this log lacks
 }
 
 func guardTransport(tr Transport, mono func() time.Duration) *guardedTransport {
@@ -140,7 +143,7 @@ func (g *guardedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddre
 	}
 	log.Log(attempt, "sending a snapshot")
 	err := g.Transport.InstallSnapshot(id, to, req, resp, data)
-	if err != nil {
+	if g.noteRefusal(id, err); err != nil {
 		log.Log(failure, "the snapshot was not sent", "after", g.mono()-began, "error", err)
 		return err
 	}
@@ -157,7 +160,7 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 // matter: it said whom it follows. Look at err first: raft uses one response for many requests.
 func (g *guardedTransport) answered(id raft.ServerID, number uint64, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse, err error) {
-	if err != nil || resp.Term != req.Term {
+	if g.noteRefusal(id, err); err != nil || resp.Term != req.Term {
 		return
 	}
 	g.note(id, number, req, resp)
@@ -178,6 +181,7 @@ func (g *guardedTransport) note(id raft.ServerID, number uint64, req *raft.Appen
 			c.number = max(c.number, number)
 			if resp.Success {
 				g.agreed(&c, req)
+				c.refuses = c.refuses && isHeartbeat(req)
 			}
 		}
 		g.peers[id] = c

@@ -61,13 +61,23 @@ func (d *Disk) Copy() (*Disk, error) {
 	return c, nil
 }
 
+// PutBack makes the disk hold what a copy holds.
+func (d *Disk) PutBack(saved *Disk) {
+	saved.mu.Lock()
+	content := saved.now.clone()
+	saved.mu.Unlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.now, d.undos, d.older = content, nil, nil
+}
+
 // Stores are the disk as a process opens it.
 func (d *Disk) Stores() node.Stores {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s := &store{d: d, gone: make(chan struct{})}
 	d.open = append(d.open, s)
-	return node.Stores{Log: node.Sealed(s), Stable: s, Snapshots: s, Where: "memory", Close: func() error {
+	return node.Stores{Log: node.Sealed(s), Stable: s, Snapshots: s, Mark: s, Where: "memory", Close: func() error {
 		d.close(s)
 		return nil
 	}}
@@ -119,7 +129,7 @@ func (d *Disk) PowerLoss() (lost int) {
 	for i := len(d.undos) - 1; i >= 0; i-- {
 		d.undos[i].back(&d.now)
 	}
-	d.undos = nil
+	d.undos, d.now.mark = nil, d.now.syncedMark
 	return lost
 }
 

@@ -31,6 +31,8 @@ type content struct {
 	last  uint64
 	keys  map[string][]byte
 	snaps []*snapshot // newest first
+
+	mark, syncedMark []byte
 }
 
 // snapshot is one that was closed. The sum is of what was written.
@@ -45,7 +47,8 @@ func newContent() content {
 }
 
 func (c *content) clone() content {
-	return content{log: maps.Clone(c.log), first: c.first, last: c.last, keys: maps.Clone(c.keys), snaps: slices.Clone(c.snaps)}
+	return content{log: maps.Clone(c.log), first: c.first, last: c.last, keys: maps.Clone(c.keys), snaps: slices.Clone(c.snaps),
+		mark: c.mark, syncedMark: c.syncedMark}
 }
 
 // undo takes one write back.
@@ -177,6 +180,35 @@ func (s *store) SetUint64(key []byte, v uint64) error {
 		runtime.Goexit() // raft would panic over a term it cannot store, and what is dead does nothing more
 	}
 	return err
+}
+
+// Load, Save and Sync keep the commit mark. They never wait, and a power loss takes what was not synced.
+func (s *store) Load() ([]byte, error) {
+	s.d.mu.Lock()
+	defer s.d.mu.Unlock()
+	return s.d.now.mark, nil
+}
+
+func (s *store) Save(record []byte) error {
+	return s.whileOpen(func(c *content) { c.mark = record })
+}
+
+func (s *store) Sync() error {
+	return s.whileOpen(func(c *content) {
+		if !s.d.lazy {
+			c.syncedMark = c.mark
+		}
+	})
+}
+
+func (s *store) whileOpen(change func(*content)) error {
+	s.d.mu.Lock()
+	defer s.d.mu.Unlock()
+	if !slices.Contains(s.d.open, s) {
+		return errGone
+	}
+	change(&s.d.now)
+	return nil
 }
 
 var errNoKey = errors.New("not found") // raft compares the text

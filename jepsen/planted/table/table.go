@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping())
 }
 
 // ByName finds one.
@@ -213,5 +213,15 @@ func leadership() []Mutant {
 	return []Mutant{
 		{Name: "M44", What: "the leadership is offered to a voter that does not answer, for as long as the call takes", Where: "node/handover.go",
 			Workloads: list("operations"), Nemeses: list("handover"), Fires: list("B5"), Driver: Sim},
+	}
+}
+
+// keeping are the bugs that lose or change data in silence.
+func keeping() []Mutant {
+	return []Mutant{
+		{Name: "M45", What: "a node gives up committed entries for a leader that lacks them", Where: "node/committed.go, node/lostwrites.go",
+			Workloads: list("append"), Nemeses: list("rollback"), Fires: list("D2"), Driver: Sim},
+		{Name: "M46", What: "wall time never goes back, so a clock that was ahead freezes all timestamps", Where: "fsm/state/wall.go",
+			Workloads: list("lease"), Nemeses: list("clock"), Seconds: 30, Fires: list("L10"), Driver: Sim},
 	}
 }

@@ -85,7 +85,7 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards))
 	}
-	answer.Warnings = append(answer.Warnings, snapshotWarnings(answer.Nodes)...)
+	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes { // suffrage as this node knows it
 		if slices.Contains(own.Nonvoters, state.Id) {
 			state.Suffrage = "nonvoter"
@@ -149,8 +149,10 @@ func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
 	known := s.Member.NodeByID(id)
 	unreachable := &wirepb.NodeState{Id: id, Name: known.GetName(), RaftAddr: known.GetRaftAddr(), GrpcAddr: known.GetGrpcAddr(),
 		Version: known.GetVersion(), Role: "unreachable", LastContactMs: -1, OldestLogMs: -1, LastRestoreMs: -1}
+	asked := s.wall()
 	state, err := s.Links.State(ctx, id)
 	if err == nil {
+		state.ClockAheadMs = clockAhead(asked, s.wall(), state.WallMs)
 		return state
 	}
 	unreachable.Note = refusal.Clip(status.Convert(err).Message(), 256)
@@ -196,6 +198,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		state.LastRestoreMs = own.LastRestore.Milliseconds()
 	}
 	state.SlowestStoreMs, state.SnapshotsSent = own.SlowestStore.Milliseconds(), own.SnapshotsSent
+	state.WallMs = n.Wall().UnixMilli()
 	digest := view.Digest()
 	state.Digest, state.DigestIndex = digest[:], view.Applied()
 	state.StateBytes = view.StateBytes()

@@ -1,0 +1,76 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// ErrRevWentBack says that a board is at a lower revision than it had shown to this handle, although it was neither
+// restored nor created again: the cluster has lost acknowledged writes. The error is an ErrReset too, and the handle
+// refuses every later call. A write that gets it may have been done.
+var ErrRevWentBack = errors.New("the board's revision went backwards")
+
+// seenRev is what a handle knew when a call began. Answers that came later prove nothing about that call.
+type seenRev struct {
+	incarnation string
+	rev         uint64
+}
+
+// beginCall returns the revision that the answer must reach, or the error of a handle that has seen one fall.
+func (b *Board) beginCall() (seenRev, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.wentBack != "" {
+		return seenRev{}, wentBackError(b.wentBack)
+	}
+	return seenRev{b.incarnation, b.rev}, nil
+}
+
+// checkResult compares the answer to a command. A repeat and the end of a wait may name an earlier commit.
+func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Result) error {
+	if res.Rev == 0 || res.Replayed || res.Code == boardpb.Code_CODE_RESET || waitOf(cmd) > 0 {
+		return nil
+	}
+	return b.checkRev(seen, cmd.Incarnation, res.Rev)
+}
+
+// checkRead compares the answer to a read. Only a linearizable read of the present must show the newest revision.
+func (b *Board) checkRead(seen seenRev, opts ReadOptions, got *wirepb.ReadResponse) error {
+	if opts.Consistency == AtLeast || opts.Consistency == Stale || opts.AtRev != 0 {
+		return nil
+	}
+	return b.checkRev(seen, got.Incarnation, got.Rev)
+}
+
+// explainRefusal recognises a watch that cannot go on because the board is behind what it has delivered.
+func (w *Watch) explainRefusal(err error) error {
+	w.mu.Lock()
+	resumed := w.confirmed
+	w.mu.Unlock()
+	if e, ok := errors.AsType[*Error](err); ok && resumed && e.Result.Field == "from_rev" && errors.Is(err, ErrBadRequest) {
+		if fell := w.b.checkRev(seenRev{w.b.Incarnation(), w.next - 1}, e.Result.Incarnation, e.Result.Rev); fell != nil {
+			return fell
+		}
+	}
+	return err
+}
+
+func (b *Board) checkRev(seen seenRev, incarnation string, rev uint64) error {
+	if incarnation == "" || incarnation != seen.incarnation || rev >= seen.rev {
+		return nil
+	}
+	message := fmt.Sprintf("board %s went back from rev %d to rev %d: the cluster has lost acknowledged writes", b.name, seen.rev, rev)
+	b.mu.Lock()
+	b.wentBack = message
+	b.mu.Unlock()
+	b.wasReset()
+	return wentBackError(message)
+}
+
+func wentBackError(message string) error {
+	return &Error{cause: ErrRevWentBack, Result: &boardpb.Result{Code: boardpb.Code_CODE_RESET, Field: "rev", Message: message,
+		Hint: "a node was probably started from an old copy of its data: stop your workers, and follow docs/lost-writes.md"}}
+}

@@ -1,0 +1,45 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// wall is the clock with which this node would stamp entries.
+func (s *Monitor) wall() time.Time {
+	if n := s.Member.Node.Load(); n != nil {
+		return n.Wall()
+	}
+	return time.Now()
+}
+
+// clockAhead is how far another clock is certainly ahead of this node's, in ms, or behind if it is negative. The other
+// node read it between two readings here, so a slow answer never looks like skew.
+func clockAhead(asked, answered time.Time, wallMs int64) int64 {
+	if wallMs == 0 { // an older binary
+		return 0
+	}
+	return max(0, wallMs-answered.UnixMilli()) + min(0, wallMs-asked.UnixMilli())
+}
+
+// clockWarnings names the two nodes whose clocks are furthest apart, if that can set timestamps back.
+func clockWarnings(nodes []*wirepb.NodeState) []string {
+	known := slices.DeleteFunc(slices.Clone(nodes), func(n *wirepb.NodeState) bool { return n.WallMs == 0 })
+	if len(known) == 0 {
+		return nil
+	}
+	byClock := func(a, b *wirepb.NodeState) int { return cmp.Compare(a.ClockAheadMs, b.ClockAheadMs) }
+	behind, ahead := slices.MinFunc(known, byClock), slices.MaxFunc(known, byClock)
+	skewMs := ahead.ClockAheadMs - behind.ClockAheadMs
+	if skewMs <= state.WallSlackMs {
+		return nil
+	}
+	skew := (time.Duration(skewMs) * time.Millisecond).Round(100 * time.Millisecond)
+	return []string{fmt.Sprintf("the clock of node %s is %v ahead of that of node %s, and timestamps follow the leader's clock: "+
+		"run `timedatectl` on both, and turn time synchronization on", ahead.Name, skew, behind.Name)}
+}
