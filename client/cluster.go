@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"google.golang.org/grpc"
@@ -99,34 +98,6 @@ func (cl *Cluster) Settings(ctx context.Context, grace *time.Duration) (*wirepb.
 	return ask(ctx, cl.c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.SettingsResponse, error) {
 		return s.Settings(ctx, req)
 	})
-}
-
-// Snapshot copies a consistent snapshot of the whole state to w and says up to which
-// entry it reaches. A stream that breaks is an error: begin anew with an empty w.
-func (cl *Cluster) Snapshot(ctx context.Context, w io.Writer) (index, term uint64, err error) {
-	opening, cancel := cl.c.withCallLimits(ctx)
-	defer cancel()
-	ep, err := cl.c.connected(opening, anywhere)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer ep.exit()
-	stream, err := wirepb.NewClusterClient(ep.conn).Snapshot(cl.c.outgoing(ctx), &wirepb.SnapshotRequest{})
-	for err == nil {
-		var chunk *wirepb.SnapshotChunk
-		chunk, err = stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return index, term, nil
-		}
-		if err != nil {
-			break
-		}
-		index, term = chunk.Index, chunk.Term
-		if _, werr := w.Write(chunk.Data); werr != nil {
-			return index, term, werr
-		}
-	}
-	return 0, 0, fromStatus(err)
 }
 
 // ask makes one unary call, trying nodes as Client.call does: a refusal ends it, not done

@@ -62,41 +62,35 @@ type exportEnd struct {
 var ErrExportDamaged = errors.New("the export is cut off or was changed")
 
 // Export writes all that the board holds, as it was at one revision, to w: history, leases,
-// loops and events too. It takes the role operator. No more than a page is in memory. Until
-// the first line is written other nodes are tried; a stream that breaks later is an error:
-// begin anew with an empty w.
+// loops and events too. It takes the role operator, and holds every write that was acknowledged
+// before the call. No more than a page is in memory. Until the first line is written other nodes
+// are tried; a stream that breaks later is an error: begin anew with an empty w.
 func (b *Board) Export(ctx context.Context, w io.Writer) (Exported, error) {
+	return b.exportAnywhere(ctx, w, false)
+}
+
+// ExportStale is Export without a majority. It writes what one node has, which may lack acknowledged writes.
+func (b *Board) ExportStale(ctx context.Context, w io.Writer) (Exported, error) {
+	return b.exportAnywhere(ctx, w, true)
+}
+
+func (b *Board) exportAnywhere(ctx context.Context, w io.Writer, stale bool) (Exported, error) {
 	x := &exportWriter{w: bufio.NewWriterSize(w, 64<<10), sum: sha256.New()}
-	limited, stop := b.c.withCallLimits(ctx)
-	defer stop()
-	opening, cancel := context.WithTimeout(limited, b.c.cfg.Timeout)
-	defer cancel()
-	for n := 0; ; n++ {
-		ep, err := b.c.connected(opening, anywhere)
-		if err != nil {
-			return Exported{}, err
-		}
-		err = b.export(ctx, ep, x)
-		ep.exit()
-		var e *Error
-		if err == nil || x.begun || !errors.As(err, &e) || !tryElsewhere(e.Result, true) {
-			return x.head, errors.Join(err, x.failed)
-		}
-		b.c.routes.failed(ep, failedSoon, errors.New(e.Result.Message), nil)
-		if b.c.rest(opening, backoff(n, 50*time.Millisecond, time.Second)) != nil {
-			return Exported{}, err
-		}
-	}
+	err := b.c.backUp(ctx, func(_ context.Context, ep *endpoint) (bool, error) {
+		err := b.export(ctx, ep, x, stale)
+		return x.begun, err
+	})
+	return x.head, errors.Join(err, x.failed)
 }
 
 // export takes one stream from its header to its end.
-func (b *Board) export(ctx context.Context, ep *endpoint, x *exportWriter) error {
+func (b *Board) export(ctx context.Context, ep *endpoint, x *exportWriter, stale bool) error {
 	ctx, cancel := context.WithCancel(b.c.outgoing(ctx))
 	defer cancel()
 	silence := time.AfterFunc(exportOpening, cancel)
 	defer silence.Stop()
 	b.mu.Lock()
-	req := &wirepb.ExportRequest{Board: b.name, Incarnation: b.incarnation}
+	req := &wirepb.ExportRequest{Board: b.name, Incarnation: b.incarnation, Stale: stale}
 	b.mu.Unlock()
 	if err := b.c.checkEncoding(req); err != nil {
 		return err

@@ -159,6 +159,15 @@ func (c *trio) loseNodes(leader string) {
 	if got := c.must("get", "draft", "--raw", "--consistency", "stale"); got != `"kept"` {
 		c.t.Errorf("a stale read: %q", got)
 	}
+	for _, backup := range [][]string{{"snapshot", "save", "-"}, {"board", "snapshot"}} {
+		if stdout, stderr, status := c.run(append(backup, "--timeout", "1s")...); status != 5 || stdout != "" {
+			c.t.Errorf("%v without a majority: exit status %d, %s", backup, status, stderr)
+		}
+		stdout, stderr, status := c.run(append(backup, "--consistency", "stale")...)
+		if status != 0 || !strings.Contains(stdout, "kept") || !strings.Contains(stderr, "may lack acknowledged writes") {
+			c.t.Errorf("%v of the lone node: exit status %d, %s", backup, status, stderr)
+		}
+	}
 	c.answers("1/3 voters", "status")
 	c.answers("raftboard recover", "node", "remove", leader, "--yes")
 }

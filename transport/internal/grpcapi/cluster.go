@@ -240,8 +240,8 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level}, nil
 }
 
-// Snapshot takes a snapshot of this node's state and streams it. Any node can.
-func (f *ClusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
+// Snapshot takes a snapshot of this node's state and streams it. Any node can, once it has caught up.
+func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.ServerStreamingServer[wirepb.SnapshotChunk]) error {
 	ctx := stream.Context()
 	actor, err := f.privileged(ctx, true)
 	if err != nil {
@@ -250,6 +250,9 @@ func (f *ClusterFace) Snapshot(_ *wirepb.SnapshotRequest, stream grpc.ServerStre
 	n := f.Member.Node.Load()
 	if n == nil {
 		return refusal.StatusOf(f.Member.NoMember(), nil)
+	}
+	if _, refused := f.Service.BackupView(ctx, n, request.Stale); refused != nil {
+		return refusal.StatusOf(refused, f.Member.Leader())
 	}
 	data, index, term, err := n.Snapshot(ctx)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/node"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -42,7 +41,7 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if n == nil {
 		return s.member.NoMember()
 	}
-	view, refused := s.View(ctx, n, node.Consistency{Board: request.Board})
+	view, refused := s.BackupView(ctx, n, request.Stale)
 	if refused != nil {
 		return refused
 	}

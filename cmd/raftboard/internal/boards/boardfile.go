@@ -23,7 +23,8 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 	var to string
 	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Write all that a board holds, as it is at one rev, as JSON lines (operator)",
 		Long: "History, leases, loops and events are in it. Its last line says how many records there are and what they sum up to,\n" +
-			"so that a cut file is noticed. With --to the file appears only when it is whole, and an existing one is not replaced.",
+			"so that a cut file is noticed. With --to the file appears only when it is whole, and an existing one is not replaced.\n" +
+			"It holds every write that was acknowledged before, so it needs a majority; --consistency stale takes what one node has.",
 		Examples: [2]string{`raftboard board snapshot apollo --to apollo.jsonl`,
 			`raftboard board snapshot apollo | jq -r 'select(.entry.key == "plan") | .value'`},
 		Args: cobra.MaximumNArgs(1),
@@ -32,10 +33,14 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if userfile.IsStdout(to) { // without the check, which holds the whole board in memory
-				return a.console.Save(to, "", userfile.Content{Write: exportOf(ctx, b, nil).Write})
+			export := b.Export
+			if a.staleBackup() {
+				export = b.ExportStale
 			}
-			return a.saveExport(ctx, b, to)
+			if userfile.IsStdout(to) { // without the check, which holds the whole board in memory
+				return a.console.Save(to, "", userfile.Content{Write: exportOf(ctx, export, nil).Write})
+			}
+			return a.saveExport(ctx, export, to)
 		}})
 	c.Flags().StringVar(&to, "to", "-", "file to write; - is standard output")
 	c.ValidArgsFunction = a.completer.Boards
@@ -47,10 +52,13 @@ func replayHint(path string) string {
 	return "; raftboard board replay " + nextstep.Quote(path) + " shows what it is"
 }
 
+// exporter is Export or ExportStale of a board.
+type exporter func(context.Context, io.Writer) (client.Exported, error)
+
 // exportOf is a board as the content of a file. Its check replays the export and fills in head.
-func exportOf(ctx context.Context, b *client.Board, head *client.Exported) userfile.Content {
+func exportOf(ctx context.Context, export exporter, head *client.Exported) userfile.Content {
 	return userfile.Content{Write: func(w io.Writer) error {
-		_, err := b.Export(ctx, w)
+		_, err := export(ctx, w)
 		return exportError(err)
 	}, Check: func(r io.Reader) (err error) {
 		_, *head, err = replayExport("the copy", r)
@@ -59,9 +67,9 @@ func exportOf(ctx context.Context, b *client.Board, head *client.Exported) userf
 }
 
 // saveExport writes a board to a new file, folded once before it counts.
-func (a *app) saveExport(ctx context.Context, b *client.Board, path string) error {
+func (a *app) saveExport(ctx context.Context, export exporter, path string) error {
 	var head client.Exported
-	if err := a.console.Save(path, replayHint(path), exportOf(ctx, b, &head)); err != nil {
+	if err := a.console.Save(path, replayHint(path), exportOf(ctx, export, &head)); err != nil {
 		return err
 	}
 	return a.console.PrintSaved(path, exportObject(path, head), exportLine(path, head, "saved"))
@@ -71,7 +79,7 @@ func (a *app) saveExport(ctx context.Context, b *client.Board, path string) erro
 // Standard output can be written only once, which must be after the last write to the board.
 func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string) error {
 	var head client.Exported
-	export, toFile := exportOf(ctx, c.Board(name), &head), !userfile.IsStdout(path)
+	export, toFile := exportOf(ctx, c.Board(name).Export, &head), !userfile.IsStdout(path)
 	if toFile {
 		if err := userfile.Create(path, replayHint(path), export); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
@@ -25,7 +26,8 @@ func (a *app) snapshotCommand() *cobra.Command {
 func (a *app) snapshotSaveCommand() *cobra.Command {
 	var node string
 	c := cli.Leaf(cli.Verb{Use: "save FILE", Short: "Write a consistent, checked copy of the whole state to a file",
-		Long: "The file appears only when it is whole and its checksum is right. An existing file is not replaced.\n" +
+		Long: "It holds every write that was acknowledged before, so it needs a majority; --consistency stale takes what one node has.\n" +
+			"The file appears only when it is whole and its checksum is right. An existing file is not replaced.\n" +
 			"FILE - is standard output. A pipe cannot take back a broken copy, so check the exit code (set -o pipefail).",
 		Examples: [2]string{`raftboard snapshot save board-$(date +%F).snap`, `raftboard snapshot save copy.snap --node node-3`},
 		Args:     cobra.ExactArgs(1),
@@ -61,16 +63,29 @@ func (a *app) pinNode(ctx context.Context, node string) error {
 	return &exitcode.Error{Status: exitcode.NotFound, Msg: "no node is called " + node, Hint: "raftboard node list"}
 }
 
+// staleBackup tells whether the user asked for a backup without a majority, and warns of what it may lack.
+func (a *app) staleBackup() bool {
+	stale := a.remote.Reading().Consistency == client.Stale
+	if stale {
+		a.console.Warn("warning: with --consistency stale the copy is what one node has, and may lack acknowledged writes")
+	}
+	return stale
+}
+
 // saveSnapshot writes a snapshot to a new file, checked before it counts.
 func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	c, err := a.remote.Cluster(ctx)
 	if err != nil {
 		return err
 	}
+	snapshot := c.Snapshot
+	if a.staleBackup() {
+		snapshot = c.SnapshotStale
+	}
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
 	err = a.console.Save(path, "; raftboard snapshot inspect "+nextstep.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
-		index, term, err = c.Snapshot(ctx, w)
+		index, term, err = snapshot(ctx, w)
 		return cli.Refused(err)
 	}, Check: func(r io.Reader) (err error) {
 		if header, err = fsm.VerifySnapshot(r); err != nil {

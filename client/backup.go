@@ -1,0 +1,87 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Snapshot copies a snapshot of the whole state to w and says up to which entry it reaches. It holds every write
+// that was acknowledged before the call, so it needs a majority. Until the first byte is written other nodes are
+// tried; a stream that breaks later is an error: begin anew with an empty w.
+func (cl *Cluster) Snapshot(ctx context.Context, w io.Writer) (index, term uint64, err error) {
+	return cl.snapshot(ctx, w, false)
+}
+
+// SnapshotStale is Snapshot without a majority. It copies what one node has, which may lack acknowledged writes.
+func (cl *Cluster) SnapshotStale(ctx context.Context, w io.Writer) (index, term uint64, err error) {
+	return cl.snapshot(ctx, w, true)
+}
+
+func (cl *Cluster) snapshot(ctx context.Context, w io.Writer, stale bool) (index, term uint64, err error) {
+	err = cl.c.backUp(ctx, func(opening context.Context, ep *endpoint) (begun bool, err error) {
+		ctx, cancel := context.WithCancel(cl.c.outgoing(ctx))
+		defer cancel()
+		node := wirepb.NewClusterClient(ep.conn)
+		if !stale {
+			// An older node does not catch up for a snapshot, but it does to read the settings.
+			if _, err := node.Settings(cl.c.outgoing(opening), &wirepb.SettingsRequest{}); err != nil {
+				refused := fromStatus(err)
+				if errors.Is(refused, ErrUnavailable) {
+					refused.Result.ExplainUnconfirmedBackup()
+				}
+				return false, refused
+			}
+		}
+		stream, err := node.Snapshot(ctx, &wirepb.SnapshotRequest{Stale: stale})
+		for err == nil {
+			var chunk *wirepb.SnapshotChunk
+			if chunk, err = stream.Recv(); errors.Is(err, io.EOF) {
+				return true, nil
+			} else if err == nil {
+				index, term, begun = chunk.Index, chunk.Term, true
+				if _, err := w.Write(chunk.Data); err != nil {
+					return true, err
+				}
+			}
+		}
+		index, term = 0, 0
+		return begun, fromStatus(err)
+	})
+	return index, term, err
+}
+
+// backUp tries node after node until one has begun to send a backup, or Config.Timeout is over.
+// The context of a try leaves time for the next node, and must not bound the transfer.
+func (c *Client) backUp(ctx context.Context, try func(opening context.Context, ep *endpoint) (begun bool, err error)) error {
+	limited, stop := c.withCallLimits(ctx)
+	defer stop()
+	opening, cancel := context.WithTimeout(limited, c.cfg.Timeout)
+	defer cancel()
+	until, _ := opening.Deadline()
+	var last *Error
+	for n := 0; ; n++ {
+		ep, err := c.connected(opening, anywhere)
+		if err != nil && last != nil {
+			return last
+		} else if err != nil {
+			return err
+		}
+		short, end := context.WithTimeout(opening, tryTime(until, n+1))
+		begun, err := try(short, ep)
+		end()
+		ep.exit()
+		refused, _ := errors.AsType[*Error](err)
+		if begun || refused == nil || !tryElsewhere(refused.Result, true) {
+			return err
+		}
+		// A node's own reason says more than the timeout of a later try.
+		if last == nil || refused.Result.Proposed == boardpb.Proposed_PROPOSED_NO {
+			last = refused
+		}
+		c.routes.failed(ep, failedSoon, errors.New(refused.Result.Message), nil)
+	}
+}
