@@ -141,7 +141,7 @@ func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result)
 	}
 	e := k.Newest()
 	if ref.Number > 0 {
-		e = k.Version(ref.Number)
+		e = x.EntryAt(ref.Key, ref.Number)
 	}
 	switch {
 	case e == nil && ref.Number < k.OldestVersion():

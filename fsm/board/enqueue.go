@@ -33,32 +33,31 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	}
 	tally := &boardpb.Tally{}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: tally}
-	reached := backlogProgress(x, o.Backlog)
+	progress := progressOf(x, o.Backlog)
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
-		exists := itemExists(x, item.Key)
-		// Whoever deleted an item by hand and sends it again wants it back.
-		sentBefore := o.Backlog.GetOffset()+uint64(i) < reached && !x.Key(item.Key).Deleted()
-		switch {
+		exists, row := itemExists(x, item.Key), o.Backlog.GetOffset()+uint64(i)
+		taken := progress.took(x, row, item.Key)
+		switch l := x.Lease(item.Key); {
 		case r != nil:
-		case exists && o.SkipExisting, sentBefore:
-			tally.Existing++
-			if input := inputOf(x.Lease(item.Key), x.Key(item.Key)); input != nil && !bytes.Equal(input.Value, item.Value) {
-				if tally.Different++; tally.Different == 1 {
-					tally.FirstDifferent = uint64(i)
-				}
+		case lostInput(x, l):
+			if r = restoreInput(x, item); r.Outcome == boardpb.Outcome_OUTCOME_OK {
+				tally.Restored++
+				out.Key, out.Version = r.Key, r.Version
+				keepExisting(x, item, i, progress, tally)
+				continue
 			}
-			if !sentBefore {
-				expectDependents(x, item)
-				dependentArrived(x, item)
-			}
+		case o.SkipExisting && !taken && l.GetState() == held && !l.Posted && x.AtLevel(state.Level3):
+			r = heldBy(x, l)
+			r.Field = fieldNoItem
+		case exists && o.SkipExisting, taken:
+			keepExisting(x, item, i, progress, tally)
 			continue
 		case exists:
-			r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: item.Key}
-			describe(r, x.Entry(item.Key))
-			r.Field = fieldPosted
+			r = existsAlready(x, item.Key)
 		default:
-			r = postItem(x, item)
+			r = postItem(x, item, progress.expectedDependents(x, item, row))
+			progress.mark(row, true)
 		}
 		if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 			r.FailedOp = new(uint32(i))
@@ -67,10 +66,37 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		tally.Posted++
 		out.Key, out.Version = r.Key, r.Version
 	}
-	if o.Backlog != nil && o.Backlog.Offset <= reached && reached < o.Backlog.Total {
-		saveBacklogProgress(x, o.Backlog, max(reached, o.Backlog.Offset+uint64(len(o.Items))))
-	}
+	progress.save(x, len(o.Items))
 	return out
+}
+
+// keepExisting leaves the i-th item of an Enqueue as the board has it, and counts it.
+func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgress, tally *boardpb.Tally) {
+	l, row := x.Lease(item.Key), progress.part.GetOffset()+uint64(i)
+	input, taken := inputOf(x, l), progress.took(x, row, item.Key)
+	// A key that was claimed by name and finished has no input, and stands in the item's way all the same.
+	different := input != nil && !bytes.Equal(input.Value, item.Value) || !l.GetPosted() && !taken && x.AtLevel(state.Level3)
+	tally.Existing++
+	if different {
+		if tally.Different++; tally.Different == 1 {
+			tally.FirstDifferent = uint64(i)
+		}
+	}
+	onBoard := !different || !x.AtLevel(state.Level3)
+	if row >= progress.sent {
+		expectDependents(x, item)
+	}
+	if onBoard && !taken {
+		dependentArrived(x, item)
+	}
+	progress.mark(row, onBoard)
+}
+
+func existsAlready(x *state.Txn, key string) *boardpb.Result {
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: key}
+	describe(r, x.Entry(key))
+	r.Field = fieldPosted
+	return r
 }
 
 func mayPost(x *state.Txn, key string) *boardpb.Result {
@@ -87,15 +113,7 @@ func itemExists(x *state.Txn, key string) bool {
 	return l != nil && (l.Posted || l.State != free)
 }
 
-// inputOf is the version that posted an item, or nil if the board does not have it.
-func inputOf(l *boardpb.Lease, k *state.Key) *boardpb.Entry {
-	if k == nil {
-		return nil
-	}
-	return k.Version(state.PostedVersion(l, k))
-}
-
-func postItem(x *state.Txn, item *boardpb.Item) *boardpb.Result {
+func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boardpb.Result {
 	for _, key := range item.Needs {
 		switch need := x.Lease(key); {
 		case !need.GetPosted():
@@ -108,14 +126,14 @@ func postItem(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	if item.Priority == nil && item.DelayMs == 0 && len(item.Needs) == 0 && item.ExpectedDependents == 0 {
+	if item.Priority == nil && item.DelayMs == 0 && len(item.Needs) == 0 && expectedDependents == 0 {
 		return r
 	}
 	if need := state.NeedsBytes(item.Needs); need > 0 && !x.MakeRoom(item.Key, need) {
 		return fullBoard(x, item.Key, need)
 	}
 	l := state.CloneLease(x.Lease(item.Key))
-	l.Priority, l.Needs, l.ExpectedDependents = item.Priority, item.Needs, item.ExpectedDependents
+	l.Priority, l.Needs, l.ExpectedDependents = item.Priority, item.Needs, expectedDependents
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
 	}
@@ -212,13 +230,17 @@ func tallyFields(t *boardpb.Tally) []*uint64 {
 	if t == nil {
 		return nil
 	}
-	return []*uint64{&t.Posted, &t.Existing, &t.Different, &t.FirstDifferent, &t.Purged, &t.PurgedResults, &t.PurgedBytes, &t.Needed}
+	fields := []*uint64{&t.Posted, &t.Existing, &t.Different, &t.FirstDifferent, &t.Purged, &t.PurgedResults, &t.PurgedBytes, &t.Needed}
+	if t.Restored > 0 { // answers below feature level 3 keep their length
+		fields = append(fields, &t.Restored)
+	}
+	return fields
 }
 
 func recallTally(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	if k.Outcome == boardpb.Outcome_OUTCOME_OK {
 		r.Tally = &boardpb.Tally{}
-		for i, field := range tallyFields(r.Tally) {
+		for i, field := range append(tallyFields(r.Tally), &r.Tally.Restored)[:len(k.Numbers)] {
 			*field = k.Numbers[i]
 		}
 	}
@@ -226,10 +248,13 @@ func recallTally(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 
 // The cases of refusals about posting and prerequisites, in Result.Field.
 const (
-	fieldPosted  = "posted"  // conflict: the item exists
-	fieldNeeds   = "needs"   // not_found: the prerequisite does not exist
-	fieldNeeded  = "needed"  // wrong_state, too_large: unfinished items need this one
-	fieldBlocked = "blocked" // not_ready, timeout: a prerequisite is not done
+	fieldPosted       = "posted"        // conflict: the item exists
+	fieldNeeds        = "needs"         // not_found: the prerequisite does not exist
+	fieldNeeded       = "needed"        // wrong_state, too_large: unfinished items need this one
+	fieldBlocked      = "blocked"       // not_ready, timeout: a prerequisite is not done
+	fieldNoItem       = "no_item"       // held: the key was claimed by name, and nobody posted it
+	fieldInput        = "input"         // compacted: the item has lost its input
+	fieldNeededResult = "needed_result" // wrong_state: the key holds a result that unfinished items need
 )
 
 // explainQueue words those refusals. The message is empty for any other answer.
@@ -237,6 +262,15 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == fieldPosted && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: raftboard why " + r.Key
+	case r.Field == fieldNoItem && r.Outcome == boardpb.Outcome_OUTCOME_HELD:
+		return fmt.Sprintf("%s cannot be posted while %s holds it by name", r.Key, r.Holder),
+			"post again when it is released, or choose another key; raftboard why " + r.Key + " shows the lease"
+	case r.Field == fieldInput && r.Code == boardpb.Code_CODE_COMPACTED:
+		return fmt.Sprintf("%s cannot be reopened, because the board no longer has its input", r.Key),
+			"post the item again with its original value, which restores the input, and then reopen it"
+	case r.Field == fieldNeededResult && r.Code == boardpb.Code_CODE_WRONG_STATE:
+		return fmt.Sprintf("%s cannot be deleted while unfinished items need the result that it holds: %s", r.Key, SomeOf(r.Missing, r.Got)),
+			"finish or delete those items first"
 	case r.Field == fieldNeeds && r.Code == boardpb.Code_CODE_NOT_FOUND:
 		return fmt.Sprintf("the prerequisite %s is not an item on this board", r.Key), "check its key, or post it first: raftboard post " + r.Key + " VALUE"
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_TOO_LARGE:

@@ -164,6 +164,9 @@ func writerAllowed(x *state.Txn, space *state.Space, w write) (lease *boardpb.Le
 			if space.Writer != "" {
 				r = writerOnly(space, w.key, actor)
 			}
+			if r == nil && itemExists(x, w.key) && x.AtLevel(state.Level3) {
+				r = existsAlready(x, w.key) // it was claimed by name and finished, so the item would never run
+			}
 			return nil, true, r
 		}
 		lease, r = fence(x, w.key, w.generation)
@@ -245,8 +248,8 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 		need += state.LeaseBytes
 	}
 	fits := x.MakeRoom(w.key, need) || w.always && inReserve(x, need)
-	// A full board takes a write that does not grow it: the version it replaces goes.
-	replaces := !fits && !w.append && cur.Live() && noLarger(e, cur.Newest()) && !x.Key(w.key).HasAppended()
+	// A full board takes a write that does not grow it: the version it replaces goes, unless an item names it.
+	replaces := !fits && !w.append && cur.Live() && noLarger(e, cur.Newest()) && !x.Key(w.key).HasAppended() && !staysNamed(x, w, cur.Newest())
 	if !fits && !replaces {
 		return fullBoard(x, w.key, need)
 	}
@@ -364,11 +367,11 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 	case !live(cur):
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: o.Key, Version: cur.GetVersion()}
 	}
-	if r := checkNotNeeded(x, o.Key); r != nil {
+	if r := firstBad(checkNotNeeded(x, o.Key), checkResultNotNeeded(x, o.Key)); r != nil {
 		return r
 	}
 	hasItems := space.Mode == boardpb.Mode_MODE_APPEND || x.Key(o.Key).HasAppended()
-	input := inputOf(x.Lease(o.Key), x.Key(o.Key))
+	input := inputOf(x, x.Lease(o.Key))
 	e := &boardpb.Entry{Key: o.Key, Deleted: true, Generation: o.Generation}
 	x.PutEntry(e, false)
 	if hasItems {

@@ -95,7 +95,7 @@ func Results(b *state.Board, pattern string, limit uint32, after string) (items 
 }
 
 func finished(b *state.Board, l *boardpb.Lease) Finished {
-	item := Finished{Lease: l, Input: inputOf(l, b.Key(l.Key)), Result: b.EntryByRef(l.ResultRef)}
+	item := Finished{Lease: l, Input: inputOf(b, l), Result: b.EntryByRef(l.ResultRef)}
 	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil
 	if item.Input.GetKey() == item.Result.GetKey() && item.Input.GetVersion() == item.Result.GetVersion() {
 		item.Input = nil // it was claimed without having been posted

@@ -91,17 +91,15 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 		return
 	}
 	needed := false
-	var e boardpb.Entry
-	versions := p.x.Key(key).SinceDelete()
-	for i := range versions.Len() {
-		versions.Read(i, &e)
+	otherState := anyVersion(p.x, key, func(e *boardpb.Entry) bool {
 		itemState := done
 		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {
 			itemState, needed = l.State, needed || p.isNeeded(l)
 		}
-		if itemState != o.State {
-			return
-		}
+		return itemState != o.State
+	})
+	if otherState {
+		return
 	}
 	if needed {
 		p.tally.Needed++
@@ -120,6 +118,9 @@ func (p purger) removeItem(l *boardpb.Lease, keepResults bool) {
 	}
 	p.tally.Purged++
 	p.remove(l.Key)
+	if !p.dryRun {
+		p.x.CountRemoved(l.Key)
+	}
 }
 
 // remove reports a purged key as deleted, so whoever mirrors the board from its feed stays right.
@@ -152,8 +153,7 @@ func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
 	stays := func(e *boardpb.Entry) bool { return e.Keep || e.ForClaim.GetKey() != l.Key }
 	for _, ref := range refs {
 		key, _, _ := strings.Cut(ref, "@")
-		if key != l.Key && x.Key(key).Live() && isOwned(x.Space(key)) && !slices.Contains(keys, key) &&
-			!x.Key(key).SinceDelete().Any(stays) {
+		if key != l.Key && x.Key(key).Live() && isOwned(x.Space(key)) && !slices.Contains(keys, key) && !anyVersion(x, key, stays) {
 			keys = append(keys, key)
 		}
 	}

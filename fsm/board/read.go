@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -84,7 +85,8 @@ func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *bo
 }
 
 // History returns retained versions of a key, the newest first, tombstones included, and
-// whether older ones are retained, and the oldest version that is. It answers bad_key,
+// whether older ones are retained, and the oldest version that is. Before the oldest versions that
+// follow each other, there may be single ones that items name. It answers bad_key,
 // undeclared_namespace or not_found.
 func History(b *state.Board, key string, limit uint32, before uint64) (entries []*boardpb.Entry, more bool, oldest uint64, r *boardpb.Result) {
 	if _, r := readSpace(b, key); r != nil {
@@ -95,7 +97,7 @@ func History(b *state.Board, key string, limit uint32, before uint64) (entries [
 		return nil, false, 0, missing(b, key, nil, nil)
 	}
 	versions := k.History()
-	oldest = k.OldestVersion()
+	oldest = cmp.Or(b.OldestSpared(key), k.OldestVersion())
 	if before > 0 {
 		versions = versions.Slice(0, k.Find(before))
 	}
@@ -107,7 +109,13 @@ func History(b *state.Board, key string, limit uint32, before uint64) (entries [
 		}
 		entries = append(entries, e)
 	}
-	return entries, false, oldest, nil
+	b.Spared(key, cmp.Or(before, k.OldestVersion()), func(e *boardpb.Entry) bool {
+		if more = !page.fits(proto.Size(e)); !more {
+			entries = append(entries, e)
+		}
+		return !more
+	})
+	return entries, more, oldest, nil
 }
 
 // List returns the live keys that match a pattern, in order, behind the key `after`. A

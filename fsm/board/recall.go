@@ -251,11 +251,9 @@ func recallValue(x *state.Txn, r *boardpb.Result) {
 			return
 		}
 	}
-	if key := x.Key(r.Key); key != nil {
-		if e := key.Version(r.Version); e != nil {
-			describe(r, e)
-			return
-		}
+	if e := x.EntryAt(r.Key, r.Version); e != nil {
+		describe(r, e)
+		return
 	}
 	r.ValueGone = true
 }

@@ -21,6 +21,8 @@ func itemToRequeue(x *state.Txn, key string, status boardpb.ItemStatus, generati
 		r := wrongState(l)
 		r.Field = fmt.Sprintf("at generation %d", l.Generation)
 		return nil, r
+	case l.State == done && lostInput(x, l):
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Field: fieldInput}
 	default:
 		return l, nil
 	}

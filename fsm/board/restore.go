@@ -134,7 +134,7 @@ func endAll(x *state.Txn) {
 // restoredDelay is when the delay that an item was posted with ends in this cluster's board time, or 0.
 // Only wall time connects the two clusters. The pause after a failed attempt is over.
 func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
-	posted := inputOf(l, x.Key(l.Key))
+	posted := inputOf(x, l)
 	if l.DelayMs == 0 || l.Attempts > 0 || posted == nil {
 		return 0
 	}

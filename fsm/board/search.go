@@ -156,9 +156,16 @@ func (s *search) hasText(key string, k *state.Key) bool {
 	var e boardpb.Entry
 	for i := 0; !found && k != nil && i < k.History().Len(); i++ {
 		k.History().Read(i, &e)
-		found = s.contains(string(e.Value)) || s.contains(e.Summary) || s.containsEscaped(e.Value)
+		found = s.says(&e)
+	}
+	if !found {
+		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { found = s.says(e); return !found })
 	}
 	return found
+}
+
+func (s *search) says(e *boardpb.Entry) bool {
+	return s.contains(string(e.Value)) || s.contains(e.Summary) || s.containsEscaped(e.Value)
 }
 
 // containsEscaped looks at the decoded strings of a value, since many encoders write é as \u00e9.

@@ -111,7 +111,7 @@ func entryOf(b *state.Board, ref state.Ref) (*boardpb.Entry, *boardpb.Result) {
 	}
 	e := k.Newest()
 	if ref.Number > 0 {
-		e = k.Version(ref.Number)
+		e = b.EntryAt(ref.Key, ref.Number)
 	}
 	oldest := k.OldestVersion()
 	switch {

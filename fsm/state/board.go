@@ -49,6 +49,7 @@ type board struct {
 	current  order                     // what the keys hold now, by rev
 	authors  authors                   // of those items
 	old      *btree.BTreeG[replaced]   // versions of set-like keys and earlier states
+	named    *btree.BTreeG[replaced]   // those versions that items name, which old leaves out
 	citing   btree.Set[string]         // cited NUL citing: refs
 	shared   *btree.Set[string]        // the copy of citing that Views hold; nil: it has changed
 	idle     btree.Set[string]         // marks that nothing kept needs: see followMark
@@ -117,6 +118,7 @@ func newBoard(s *State, name string) *board {
 		authors: newAuthors(),
 		due:     newDeadlines(),
 		old:     newReplaced(),
+		named:   newReplaced(),
 	}
 	for i, t := range tables {
 		b.tables[i] = t.create(s)
@@ -201,7 +203,7 @@ func (b *board) recount() {
 		b.counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
 	}
 	b.old, b.tombs, b.citing = newReplaced(), btree.Set[string]{}, btree.Set[string]{}
-	b.shared, b.idle = nil, btree.Set[string]{}
+	b.named, b.shared, b.idle = newReplaced(), nil, btree.Set[string]{}
 	b.paths = btree.Map[string, uint64]{}
 	fileTable.on(b).scan(func(_ string, r *Record[*boardpb.File]) bool {
 		if f := r.newest(); !f.Deleted {
@@ -226,6 +228,7 @@ func (b *board) recount() {
 		return true
 	})
 	b.orderCurrent(items)
+	sparedTable.on(b).scan(func(_ string, r *Record[*boardpb.Entry]) bool { b.cite(r.newest(), true); return true })
 	messageTable.on(b).scan(func(_ string, r *Record[*boardpb.Posted]) bool {
 		b.cite(messageEntry(r.newest().Message), true)
 		return true

@@ -18,6 +18,7 @@ func (x *Txn) Commit() (rev uint64) {
 		return b.head.rev
 	}
 	x.trimTombstones()
+	x.releaseSpared()
 	if len(x.events) > 0 {
 		x.head.rev++
 	}
@@ -138,6 +139,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 		b.indexItem(l, next.now)
 	}
 	b.followNeeds(key, old, l)
+	b.followNames(key, old, l)
 	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
 	b.followTomb(key, oldKeyOf(b, key), rec.current())

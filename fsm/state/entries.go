@@ -60,3 +60,10 @@ func (s Entries) Any(test func(*boardpb.Entry) bool) bool {
 	}
 	return false
 }
+
+// writtenFor is the key of the item whose claim a version was written for, or "".
+func (p *packed) writtenFor() string {
+	var e boardpb.Entry
+	p.readEntry(&e)
+	return e.ForClaim.GetKey()
+}

@@ -22,7 +22,12 @@ func (s *State) Fork(source, name, incarnation string, rev uint64) (lack uint64)
 	src := s.ForkSource(source)
 	then := src.At(rev)
 	then.Keys("", func(_ string, k *Key) bool { k.newest(); return true })
-	then.PeekLeases("", func(string, *boardpb.Lease) bool { return true })
+	then.PeekLeases("", func(_ string, l *boardpb.Lease) bool {
+		if s.AtLevel(Level3) && rev < src.Rev() {
+			then.needNamed(l)
+		}
+		return true
+	})
 	then.Phases("", func(id string, p *boardpb.Phase) bool { then.PhaseData(id, p.Version); return true })
 	then.PhaseConflicts(func(*boardpb.PhaseConflict) bool { return true })
 	then.Files()

@@ -71,7 +71,7 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Backlog":        5,
 	"Enqueue":        4,
-	"Tally":          9,
+	"ClusterSet":     2,
 	"SnapshotRecord": 72,
 	"ClusterRecord":  12,
 	"Node":           9,

@@ -59,7 +59,7 @@ func (b *board) followMark(ref string) {
 	needed := false
 	if at, why := ParseRef(ref); why == "" {
 		k, _ := entryTable.on(b).get(at.Key)
-		needed = at.Kind == RefMessage || k.Retains(at.Number) // messages stay
+		needed = at.Kind == RefMessage || k.Retains(at.Number) || b.spares(at.Key, at.Number) // messages stay
 	}
 	from := ref + "\x00"
 	b.citing.Ascend(from, func(at string) bool {
@@ -181,8 +181,8 @@ func (b *Board) EntryByRef(text string) *boardpb.Entry {
 	if why != "" || ref.Kind != RefKey {
 		return nil
 	}
-	if k, _ := entryTable.in(b.published).get(ref.Key, b.at); k != nil {
+	if k, _ := entryTable.in(b.published).get(ref.Key, b.at); k.Retains(ref.Number) {
 		return k.Version(ref.Number)
 	}
-	return nil
+	return b.sparedVersion(ref.Key, ref.Number)
 }

@@ -121,6 +121,9 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 
 // notePosting fills in what belongs to one posting of a key, and clears it when the item is deleted.
 func (x *Txn) notePosting(old, l *boardpb.Lease) {
+	if old != nil && old.Posted != l.Posted && x.AtLevel(Level3) {
+		forgetPast(l)
+	}
 	switch {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
@@ -129,6 +132,17 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
 			l.EndedBy = boardpb.EndedBy_ENDED_BY_UNSPECIFIED // that was the item deleted before this one
 		}
+	}
+}
+
+// forgetPast keeps the attempts at a deleted item, or at a key that was only claimed by name, from the
+// next item under that key. A holder that writes the first value of its key goes on with its own work.
+func forgetPast(l *boardpb.Lease) {
+	if !l.Posted {
+		l.Previous, l.PartialRefs, l.PartialOmitted = nil, nil, 0
+	} else if l.State == boardpb.LeaseState_LEASE_STATE_FREE {
+		l.Previous, l.Attempts, l.EarlierAttempts, l.FreeTMs, l.Reason, l.ResultRef = nil, 0, 0, 0, "", ""
+		l.EndedBy, l.EndedTMs, l.EndedWallMs = boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, 0
 	}
 }
 

@@ -186,6 +186,17 @@ func (x Index[V]) ascend(from string, at uint64, each func(key string, v V) bool
 	})
 }
 
+// descend is ascend for the keys from `from` down.
+func (x Index[V]) descend(from string, at uint64, each func(key string, v V) bool) {
+	if x.tree == nil {
+		return
+	}
+	x.tree.Descend(from, func(key string, r *Record[V]) bool {
+		v, ok := r.at(at)
+		return !ok || each(key, v)
+	})
+}
+
 func (x Index[V]) len() int {
 	if x.tree == nil {
 		return 0

@@ -85,6 +85,7 @@ func (x *Txn) KeyBytes(key string) (n uint64) {
 			n += e.entryBytes()
 		}
 	}
+	x.Spared(key, func(e *boardpb.Entry) bool { n += EntryBytes(e); return true })
 	if l := x.Lease(key); l != nil {
 		n += leaseOverhead + x.pastBytes(key) + NeedsBytes(l.Needs)
 	}

@@ -8,6 +8,7 @@ import (
 // up marks that nothing needs, then the oldest history of set-like keys (SPEC F-32), then the
 // numbers of keys that are long gone, at most CompactPerWrite of each and what a large need takes, then the oldest history
 // of files and of phases; lost history is said by one compaction event. The key that is about to be written keeps its numbers.
+// From feature level 3 on, the versions that items name stay.
 func (x *Txn) MakeRoom(key string, need uint64) bool {
 	limit := x.b.maxBytes()
 	full := func(uint64) bool { return x.head.liveBytes+need > limit }
@@ -59,6 +60,7 @@ func (x *Txn) dropTombs(except string, limit int, more func() bool) {
 
 // forget drops every record of a key that has had no value since rev.
 func (x *Txn) forget(key string, rev uint64) {
+	x.startCounting()
 	x.head.forgottenRev = max(x.head.forgottenRev, rev)
 	if k := x.Key(key); k != nil {
 		x.head.versionFloor = max(x.head.versionFloor, k.newest().Version)
@@ -126,7 +128,7 @@ func tombAt(key string, k *Key, l *packed) (at string, is bool) {
 // that were replaced first, while more says so of the rev that replaced the next one. It
 // returns the highest such rev: from it on, all that is left is whole. 0 is none.
 func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
-	x.b.old.Ascend(x.oldFrom, func(r replaced) bool {
+	x.oldestFirst(func(r replaced) bool {
 		if limit == 0 || !more(r.by) {
 			return false
 		}
@@ -137,13 +139,17 @@ func (x *Txn) dropOld(limit int, more func(rev uint64) bool) (highest uint64) {
 			dropState(x, stateOf{ofPhase, r.key}, phaseTable, r.by, func(p hashedPhase) *boardpb.Phase { return p.Phase })
 		case r.version == ofLease:
 			x.dropLeaseState(r.key, r.by)
-		case k == nil || k.versions[0].Version != r.version:
+		case k == nil || k.versions[0].Version > r.version:
 			return true // given up in this Txn already
+		case k.versions[0].Version < r.version && !x.AtLevel(Level3):
+			return true
 		case k.HasAppended():
 			return true // this Txn appended to it
 		default:
 			next := newKey(k)
-			x.dropOldest(next)
+			for next.versions[0].Version <= r.version { // those before it are named, and will be spared
+				x.dropOldest(r.key, next)
+			}
 			entryTable.put(x, r.key, next, false)
 		}
 		highest = r.by
@@ -195,28 +201,6 @@ func (x *Txn) trimEvents(log *eventLog, trimmed *uint64) {
 		rev, sum := log.dropFirst()
 		*trimmed = rev
 		x.account(sum, Sum{})
-	}
-}
-
-// followVersions keeps the order of replaced versions of set-like keys.
-func (b *board) followVersions(key string, old, k *Key) {
-	known := uint64(0)
-	if old != nil && !old.HasAppended() {
-		known = old.newest().Version
-		gone := old.droppedIn(k)
-		if k.HasAppended() {
-			gone = old.versions // none of its versions may be given up any more
-		}
-		for i, e := range gone[:min(len(gone), len(old.versions)-1)] {
-			b.old.Delete(replaced{old.versions[i+1].Rev, e.Version, key})
-		}
-	}
-	if k == nil || k.HasAppended() || !b.setLike(key) {
-		return
-	}
-	for i := len(k.versions) - 1; i > 0 && k.versions[i].Version > known; i-- {
-		b.meter.spend(1)
-		b.old.Load(replaced{k.versions[i].Rev, k.versions[i-1].Version, key})
 	}
 }
 

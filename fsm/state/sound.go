@@ -39,6 +39,8 @@ func (b *board) sound() error {
 		return s.must(loop && w.Number > 0 && ofOneKind(w) && within(w.UntilTMs), "a claim that waits is incomplete")
 	})
 	s.messages()
+	s.spared()
+	s.removed()
 	s.files()
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
 		rev, sub := uint64(0), uint32(0)

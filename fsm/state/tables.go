@@ -32,4 +32,6 @@ var tables, tableByArm = listTables(
 	plain(seenTable, "file_seen", (*boardpb.FileSeen).GetLoop, (*encoder).fileSeen, descriptor{}),
 	plain(memberTable, "member", (*boardpb.Member).GetName, (*encoder).member, descriptor{}),
 	plain(jobTable, "job", func(*boardpb.Job) string { return jobKey }, (*encoder).job, descriptor{}),
+	plain(sparedTable, "spared", keyOfSpared, (*encoder).spared, descriptor{commit: (*Txn).commitSpared, fork: (*forking).spared}),
+	plain(removedTable, "removed", func(*boardpb.Removed) string { return removedKey }, (*encoder).removed, descriptor{fork: (*forking).removed}),
 )

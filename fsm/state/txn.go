@@ -208,7 +208,7 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	next.add(stored)
 	x.head.liveBytes += EntryBytes(e)
 	for !keepAll && !next.HasAppended() && len(next.versions) > x.b.maxHistory() {
-		x.dropOldest(next)
+		x.dropOldest(e.Key, next)
 	}
 	switch {
 	case wasLive && e.Deleted:
@@ -217,11 +217,6 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 		x.head.keys++
 	}
 	entryTable.put(x, e.Key, next, false)
-}
-
-func (x *Txn) dropOldest(k *Key) {
-	x.head.liveBytes -= k.versions[0].entryBytes()
-	k.dropOldest()
 }
 
 // author is the principal and the loop of the command.
@@ -300,11 +295,11 @@ func (x *Txn) DropLoop(id string) {
 	x.dropAnswers(id)
 }
 
-// KeepOnlyNewest gives up the history of a key that this Txn wrote.
+// KeepOnlyNewest gives up the history of a key that this Txn wrote, but for the versions that items name.
 func (x *Txn) KeepOnlyNewest(key string) {
 	next := newKey(x.Key(key))
 	for len(next.versions) > 1 {
-		x.dropOldest(next)
+		x.dropOldest(key, next)
 	}
 	entryTable.put(x, key, next, false)
 }

@@ -197,10 +197,13 @@ func (b *Board) Key(key string) *Key {
 	return b.within(k)
 }
 
-// EntryAt returns one retained version of a key, or nil.
+// EntryAt returns one version of a key, from its history or spared, or nil.
 func (b *Board) EntryAt(key string, version uint64) *boardpb.Entry {
-	if k := b.Key(key); k != nil {
+	if k := b.Key(key); k.Retains(version) {
 		return k.Version(version)
+	}
+	if e := b.sparedVersion(key, version); e != nil && b.showsSpared(e) {
+		return e
 	}
 	return nil
 }

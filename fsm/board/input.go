@@ -1,0 +1,80 @@
+package board
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// versionSource is a Txn or a Board.
+type versionSource interface {
+	Key(key string) *state.Key
+	EntryAt(key string, version uint64) *boardpb.Entry
+}
+
+// inputOf is the version that posted an item, or nil if the board does not have it.
+func inputOf(from versionSource, l *boardpb.Lease) *boardpb.Entry {
+	if !l.GetPosted() {
+		return nil
+	}
+	return from.EntryAt(l.Key, state.PostedVersion(l, from.Key(l.Key)))
+}
+
+// lostInput tells whether the board gave up an item's input before it reached feature level 3.
+func lostInput(x *state.Txn, l *boardpb.Lease) bool {
+	return x.AtLevel(state.Level3) && l.GetPosted() && inputOf(x, l) == nil
+}
+
+// restoreInput takes the value of a repeated post as the input that an item lost. The key's value stays as
+// it is, so there is no event.
+func restoreInput(x *state.Txn, item *boardpb.Item) *boardpb.Result {
+	if r := checkSize(x, x.Space(item.Key).MaxValueBytes, item.Key, len(item.Value)); r != nil {
+		return r
+	}
+	e := &boardpb.Entry{Key: item.Key, Value: item.Value, Source: item.Source, Summary: item.Summary}
+	if need := state.EntryBytes(e) + uint64(len(callerOf(x).principal)); !x.MakeRoom(item.Key, need) {
+		return fullBoard(x, item.Key, need)
+	}
+	x.RestoreInput(e)
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: e.Key, Version: e.Version}
+}
+
+// staysNamed tells whether an item will still name the current version of a key after a write. A new
+// checkpoint takes the place of the one that the same attempt stored before.
+func staysNamed(x *state.Txn, w write, cur *boardpb.Entry) bool {
+	sameAttempt := w.forClaim != nil && cur.ForClaim.GetKey() == w.forClaim.Key && cur.ForClaim.GetGeneration() == w.forClaim.Generation
+	if sameAttempt && x.Lease(w.forClaim.Key).GetState() != done && state.PostedVersion(x.Lease(w.key), x.Key(w.key)) != cur.Version {
+		return false
+	}
+	return x.IsNamed(cur)
+}
+
+// anyVersion tells whether a version of a key since its last delete passes a test, which must not keep it.
+func anyVersion(x *state.Txn, key string, test func(*boardpb.Entry) bool) bool {
+	found := x.Key(key).SinceDelete().Any(test)
+	if !found {
+		x.Spared(key, func(e *boardpb.Entry) bool { found = test(e); return !found })
+	}
+	return found
+}
+
+// checkResultNotNeeded refuses to delete a key that holds the result of an item which unfinished items need.
+func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
+	if !x.AtLevel(state.Level3) || !isOwned(x.Space(key)) {
+		return nil
+	}
+	anyVersion(x, key, func(e *boardpb.Entry) bool {
+		if l := x.Lease(e.ForClaim.GetKey()); l.GetDependents() > 0 && l.ResultRef == refOf(key, e.Version) {
+			r = checkNotNeeded(x, l.Key)
+			r.Key, r.Field = key, fieldNeededResult
+		}
+		return r != nil
+	})
+	return r
+}
+
+// RemovedOf bounds how many items of a pattern purge and keep_done have removed. incomplete says that more
+// may have gone below feature level 3. The pattern must be valid.
+func RemovedOf(b *state.Board, pattern string) (atLeast, atMost uint64, incomplete bool) {
+	p, _ := state.ParsePattern(pattern)
+	return b.Removed(p)
+}

@@ -1,0 +1,140 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A board counts the items that it removes, in a bounded number of groups of similar keys. A count for
+// a pattern is exact unless the pattern cuts through a group.
+
+var removedTable = new(plainTable[*boardpb.Removed]) // constant: one record at most
+
+const removedKey = "removed"
+
+// maxRemovedGroups bounds that record. It is hashed again at every removal.
+const maxRemovedGroups = 64
+
+func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
+	e.start('r', board)
+	e.flag(v.Incomplete)
+	for _, g := range v.Groups {
+		e.u64(uint64(g.Segments))
+		e.str(g.Prefix)
+		e.flag(g.Whole)
+		e.u64(g.Count)
+	}
+	return e.sum()
+}
+
+// startCounting runs before a key is forgotten. A board without the record has either forgotten nothing,
+// or did so at a level that did not count.
+func (x *Txn) startCounting() {
+	if x.AtLevel(Level3) && x.head.forgottenRev == 0 {
+		removedTable.put(x, removedKey, &boardpb.Removed{}, false)
+	}
+}
+
+// CountRemoved counts an item that this Txn has removed.
+func (x *Txn) CountRemoved(key string) {
+	if !x.AtLevel(Level3) {
+		return
+	}
+	old, _ := lookup(x, removedTable, removedKey)
+	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), key), Incomplete: old == nil || old.Incomplete}, false)
+}
+
+func compareGroups(a, b *boardpb.RemovedGroup) int {
+	return cmp.Or(cmp.Compare(a.Segments, b.Segments), strings.Compare(a.Prefix, b.Prefix))
+}
+
+func includes(g, other *boardpb.RemovedGroup) bool {
+	return g.Segments == other.Segments && (g.Prefix == other.Prefix || !g.Whole && strings.HasPrefix(other.Prefix, g.Prefix))
+}
+
+// withRemoved returns a copy of groups that counts one more key. No group includes another.
+func withRemoved(groups []*boardpb.RemovedGroup, key string) []*boardpb.RemovedGroup {
+	one := &boardpb.RemovedGroup{Segments: uint32(strings.Count(key, "/") + 1), Prefix: strings.Clone(key), Whole: true, Count: 1}
+	groups = append(make([]*boardpb.RemovedGroup, 0, len(groups)+1), groups...)
+	at, found := slices.BinarySearchFunc(groups, one, compareGroups)
+	if !found && at > 0 && includes(groups[at-1], one) {
+		at, found = at-1, true
+	}
+	if found {
+		one.Prefix, one.Whole, one.Count = groups[at].Prefix, groups[at].Whole, groups[at].Count+1
+		groups[at] = one
+		return groups
+	}
+	if groups = slices.Insert(groups, at, one); len(groups) <= maxRemovedGroups {
+		return groups
+	}
+	merged := closestPair(groups)
+	at = slices.IndexFunc(groups, func(g *boardpb.RemovedGroup) bool { return includes(merged, g) })
+	end := at
+	for ; end < len(groups) && includes(merged, groups[end]); end++ {
+		merged.Count += groups[end].Count
+	}
+	return slices.Replace(groups, at, end, merged)
+}
+
+// closestPair is an empty group for the two neighbours that have most in common. Keys that differ only
+// in their last segment go first, so that namespaces stay apart.
+func closestPair(groups []*boardpb.RemovedGroup) *boardpb.RemovedGroup {
+	best := &boardpb.RemovedGroup{}
+	bestOpen, bestShared := MaxKeySegments+1, 0
+	for i, g := range groups[1:] {
+		if groups[i].Segments != g.Segments {
+			continue
+		}
+		n := 0
+		for n < min(len(g.Prefix), len(groups[i].Prefix)) && g.Prefix[n] == groups[i].Prefix[n] {
+			n++
+		}
+		prefix := g.Prefix[:n]
+		open, shared := int(g.Segments)-strings.Count(prefix, "/"), n-strings.LastIndexByte(prefix, '/')
+		if open < bestOpen || open == bestOpen && shared > bestShared {
+			best.Segments, best.Prefix, bestOpen, bestShared = g.Segments, prefix, open, shared
+		}
+	}
+	return best
+}
+
+// groupPattern matches every key that a group may have counted.
+func groupPattern(g *boardpb.RemovedGroup) Pattern {
+	text := g.Prefix
+	if !g.Whole {
+		text += "*" + strings.Repeat("/*", int(g.Segments)-1-strings.Count(text, "/"))
+	}
+	return Pattern{text: text, segments: strings.Split(text, "/")}
+}
+
+// Removed bounds how many items of a pattern the board has removed. incomplete says that it may have
+// removed more before it began to count.
+func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
+	removed, _ := removedTable.in(b.published).get(removedKey, b.at)
+	for _, g := range removed.GetGroups() {
+		switch keys := groupPattern(g); {
+		case p.Covers(keys):
+			atLeast, atMost = atLeast+g.Count, atMost+g.Count
+		case p.Overlaps(keys):
+			atMost += g.Count
+		}
+	}
+	return atLeast, atMost, removed.GetIncomplete() || removed == nil && b.head.forgottenRev > 0 && b.AtLevel(Level2)
+}
+
+// removed needs no rev, because no fork reaches back before a removal.
+func (f *forking) removed() {
+	removedTable.walk(f.then, func(v *boardpb.Removed) bool { return f.carry("removed", v, 0) })
+}
+
+func (s *soundness) removed() {
+	removed, _ := removedTable.on(s.b).get(removedKey)
+	groups := removed.GetGroups()
+	s.must(len(groups) <= maxRemovedGroups && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, func(g *boardpb.RemovedGroup) bool {
+		return g.Segments > MaxKeySegments || strings.Count(g.Prefix, "/") >= int(g.Segments) || len(g.Prefix) > MaxKeyBytes || g.Count >= most/maxRemovedGroups
+	}), "its counts of removed items are not valid")
+}

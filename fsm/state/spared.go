@@ -1,0 +1,266 @@
+package state
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An item names versions: its input, its result, and while it is unfinished the partial work of its
+// attempts. From feature level 3 on the board keeps a version for as long as an item names it.
+//
+// A key's history has no gaps, because reads of earlier revs rest on that. So when a named version
+// has to leave the history, it moves to the table of spared versions and goes on counting against the cap.
+// Until then it stands in board.named instead of board.old, where making room does not look.
+
+var sparedTable = new(plainTable[*boardpb.Entry]) // constant: by key and version
+
+func sparedPrefix(key string) string              { return key + "\x00" }
+func sparedKey(key string, version uint64) string { return sparedPrefix(key) + numberKey(version) }
+func keyOfSpared(e *boardpb.Entry) string         { return sparedKey(e.Key, e.Version) }
+
+func (e *encoder) spared(board string, v *boardpb.Entry) Sum {
+	e.start('s', board)
+	e.message(v, nil)
+	return e.sum()
+}
+
+// namedRefs are the refs of an item's result or partial work. A free key that nobody posted names nothing,
+// since a full board may forget its whole record.
+func namedRefs(l *boardpb.Lease) []string {
+	switch {
+	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE, isDone(l) && l.ResultRef == "":
+		return nil
+	case isDone(l):
+		return []string{l.ResultRef}
+	}
+	refs := slices.Clip(l.PartialRefs)
+	for _, p := range l.Previous {
+		refs = append(refs, p.PartialRefs...)
+	}
+	return refs
+}
+
+func splitRef(ref string) (key string, version uint64) {
+	key, number, _ := strings.Cut(ref, "@")
+	version, _ = strconv.ParseUint(number, 10, 64) // 0 is no version
+	return key, version
+}
+
+// isNamed tells whether an item names a version of k. Only two can: the item under the same key, and the
+// one that the version was written for. Whoever deletes a key gives up what it held.
+func isNamed(k *Key, key string, version uint64, writtenFor string, lease func(key string) *boardpb.Lease) bool {
+	if k == nil || version <= k.deleted() {
+		return false
+	}
+	same := func(ref string) bool {
+		refKey, refVersion := splitRef(ref)
+		return refVersion == version && refKey == key
+	}
+	own := lease(key)
+	return PostedVersion(own, k) == version || slices.ContainsFunc(namedRefs(own), same) ||
+		writtenFor != "" && writtenFor != key && slices.ContainsFunc(namedRefs(lease(writtenFor)), same)
+}
+
+// changedNames calls each for the versions that only one of two states of an item names. k is the item's key.
+func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key string, version uint64)) {
+	if was, is := PostedVersion(old, k), PostedVersion(l, k); was != is {
+		each(key, was)
+		each(key, is)
+	}
+	was, is := namedRefs(old), namedRefs(l)
+	if slices.Equal(was, is) {
+		return
+	}
+	for _, pair := range [][2][]string{{was, is}, {is, was}} {
+		for _, ref := range pair[0] {
+			if !slices.Contains(pair[1], ref) {
+				each(splitRef(ref))
+			}
+		}
+	}
+}
+
+// IsNamed tells whether the board has to keep a version because an item names it.
+func (x *Txn) IsNamed(e *boardpb.Entry) bool {
+	return x.AtLevel(Level3) && isNamed(x.Key(e.Key), e.Key, e.Version, e.ForClaim.GetKey(), x.Lease)
+}
+
+// dropOldest takes the oldest version out of a key's history, and spares it if an item names it.
+func (x *Txn) dropOldest(key string, k *Key) {
+	oldest := k.versions[0]
+	if x.AtLevel(Level3) {
+		x.recordPostedVersion(key, k)
+	}
+	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor(), x.Lease) {
+		sparedTable.put(x, sparedKey(key, oldest.Version), oldest.entry(), false)
+	} else {
+		x.head.liveBytes -= oldest.entryBytes()
+	}
+	k.dropOldest()
+}
+
+// recordPostedVersion writes down the input of an item from feature level 1, while its history still shows it.
+func (x *Txn) recordPostedVersion(key string, k *Key) {
+	if l := x.Lease(key); l.GetPosted() && l.PostedVersion == 0 && k.Live() {
+		next := CloneLease(l)
+		next.PostedVersion = PostedVersion(l, k)
+		x.PutLease(next)
+	}
+}
+
+// RestoreInput gives an item the input back that it lost below feature level 3. The caller fills in
+// what was written.
+func (x *Txn) RestoreInput(e *boardpb.Entry) {
+	k := x.Key(e.Key)
+	x.recordPostedVersion(e.Key, k)
+	e.Version, e.Rev = x.Lease(e.Key).PostedVersion, k.versions[0].Rev // it goes before the history
+	e.TMs, e.WallMs, e.ActingFor = x.T(), x.Wall(), x.actingBy()
+	e.Author, e.Loop = x.author()
+	e.Value = slices.Clone(e.Value) // it is a part of the log entry
+	x.head.liveBytes += EntryBytes(e)
+	sparedTable.put(x, keyOfSpared(e), e, false)
+}
+
+// releaseSpared gives up the spared versions that no item names after this Txn.
+func (x *Txn) releaseSpared() {
+	if sparedTable.on(x.b).len() == 0 && len(sparedTable.staged(x).list) == 0 {
+		return
+	}
+	release := func(key string, version uint64) {
+		at := sparedKey(key, version)
+		if e, found := lookup(x, sparedTable, at); found && !x.IsNamed(e) {
+			x.head.liveBytes -= EntryBytes(e)
+			sparedTable.put(x, at, nil, true)
+		}
+	}
+	for _, ch := range sparedTable.staged(x).list {
+		if !ch.drop {
+			release(ch.v.Key, ch.v.Version)
+		}
+	}
+	for _, ch := range leaseTable.staged(x).list {
+		changedNames(ch.key, x.Key(ch.key), x.b.lease(ch.key), ch.v, release)
+	}
+	for _, ch := range entryTable.staged(x).list {
+		if ch.drop || ch.v.deleted() > x.Before(ch.key).NewestVersion() {
+			x.Spared(ch.key, func(e *boardpb.Entry) bool { release(e.Key, e.Version); return true })
+		}
+	}
+}
+
+// commitSpared also keeps what the versions cite, and the marks on them.
+func (x *Txn) commitSpared(at uint64) {
+	list := sparedTable.staged(x).list
+	var dropped []*boardpb.Entry
+	for _, ch := range list {
+		if old, found := sparedTable.on(x.b).get(ch.key); found && ch.drop {
+			dropped = append(dropped, old)
+		}
+	}
+	commitPlain(x, at, sparedTable, (*encoder).spared)
+	for _, e := range dropped {
+		x.b.followSpared(e, false)
+	}
+	for _, ch := range list {
+		if !ch.drop {
+			x.b.followSpared(ch.v, true)
+		}
+	}
+}
+
+func (b *board) followSpared(e *boardpb.Entry, kept bool) {
+	b.cite(e, kept)
+	if markTable.on(b).len() > 0 {
+		b.followMark(EntryRef(e))
+	}
+}
+
+func (b *board) spares(key string, version uint64) bool {
+	_, found := sparedTable.on(b).get(sparedKey(key, version))
+	return found
+}
+
+// EntryAt returns one version of a key, from its history or spared, or nil.
+func (x *Txn) EntryAt(key string, version uint64) *boardpb.Entry {
+	if k := x.Key(key); k.Retains(version) {
+		return k.Version(version)
+	}
+	e, _ := lookup(x, sparedTable, sparedKey(key, version))
+	return e
+}
+
+// Spared calls each for the spared versions of a key, which it must not change. What this Txn staged does not show.
+func (x *Txn) Spared(key string, each func(*boardpb.Entry) bool) {
+	if sparedTable.on(x.b).len() == 0 {
+		return
+	}
+	prefix := sparedPrefix(key)
+	sparedTable.on(x.b).index.Ascend(prefix, func(at string, r *Record[*boardpb.Entry]) bool {
+		return strings.HasPrefix(at, prefix) && each(r.newest())
+	})
+}
+
+// Spared calls each for the spared versions of a key below a version, the newest first. They are all
+// older than the key's history. each must not change them.
+func (b *Board) Spared(key string, below uint64, each func(*boardpb.Entry) bool) {
+	sparedTable.in(b.published).descend(sparedKey(key, below-1), b.at, func(_ string, e *boardpb.Entry) bool {
+		return e.Key == key && (!b.showsSpared(e) || each(e))
+	})
+}
+
+// OldestSpared is the number of the oldest version that Spared shows, or 0.
+func (b *Board) OldestSpared(key string) (version uint64) {
+	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, e *boardpb.Entry) bool {
+		if e.Key == key && b.showsSpared(e) {
+			version = e.Version
+		}
+		return e.Key == key && version == 0
+	})
+	return version
+}
+
+func (b *Board) showsSpared(e *boardpb.Entry) bool {
+	return e.Rev <= b.Rev() && (b.execution == "" || e.Execution == b.execution)
+}
+
+func (b *Board) sparedVersion(key string, version uint64) *boardpb.Entry {
+	e, _ := sparedTable.in(b.published).get(sparedKey(key, version), b.at)
+	return e
+}
+
+// spared carries the versions that the items of the fork name.
+func (f *forking) spared() {
+	sparedTable.walk(f.then, func(e *boardpb.Entry) bool {
+		k, _ := entryTable.on(f.b).get(e.Key)
+		return !isNamed(k, e.Key, e.Version, e.ForClaim.GetKey(), f.b.lease) || f.carry("spared", e, EntryBytes(e))
+	})
+}
+
+// needNamed fails the read of an earlier rev if an item of then has lost its input or its result since.
+func (b *Board) needNamed(l *boardpb.Lease) {
+	today := b.Today()
+	lost := func(key string, version uint64) bool {
+		return version > 0 && !today.Key(key).Retains(version) && b.sparedVersion(key, version) == nil
+	}
+	now := today.Lease(l.Key)
+	if now == nil || now.Rev <= b.Rev() {
+		return
+	}
+	if input := PostedVersion(l, b.Key(l.Key)); input != PostedVersion(now, today.Key(l.Key)) && lost(l.Key, input) ||
+		l.ResultRef != now.ResultRef && lost(splitRef(l.ResultRef)) {
+		b.past.miss(now.Rev)
+	}
+}
+
+func (s *soundness) spared() {
+	sparedTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Entry]) bool {
+		e := r.newest()
+		k, _ := entryTable.on(s.b).get(e.Key)
+		s.bytes += EntryBytes(e)
+		return s.must(k != nil && e.Version > 0 && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev && !e.Deleted && len(e.Value) > 0 &&
+			within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "a spared version of %q does not go before its history", e.Key)
+	})
+}
