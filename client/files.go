@@ -22,7 +22,7 @@ func (o FileOptions) fence() *boardpb.FileFence {
 // of the path of a file its id will do, f-3, in writes too. Lines are none, or the first and the last one, where
 // -1 is the end. What a Loop was shown completely it has seen, and so may replace, insert into,
 // rename and delete it; on a Board, which has no memory of what it saw, these always answer
-// not_seen. Content reads earlier versions.
+// not_seen. Board.ViewFileVersion reads earlier versions.
 //
 // The Result's Value is the text of the lines, File.Text all of it in the words for a model.
 // Every answer about files, also an Error's Result, has them, and File.Status: what other loops

@@ -131,6 +131,9 @@ func memView(ctx context.Context, box toolbox, in viewInput) (*Observation, erro
 	for _, l := range in.ViewRange {
 		lines = append(lines, int64(l))
 	}
+	if IsFileVersion(in.Path) {
+		return ofFile(box.b.ViewFileVersion(ctx, in.Path, box.reading(), lines...))
+	}
 	return ofFile(box.w.ViewFile(ctx, in.Path, lines...))
 }
 

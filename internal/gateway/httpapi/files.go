@@ -33,7 +33,7 @@ func listFiles(q *request, in *inLoop) (jsonform.Object, error) {
 }
 
 type viewFileInput struct {
-	Path     string `path:"path" doc:"A whole path such as shared_memory/notes.md, or an id such as f-3."`
+	Path     string `path:"path" doc:"A whole path such as shared_memory/notes.md, an id such as f-3, or an earlier version such as f-3@2."`
 	FromLine int64  `query:"from_line" doc:"The first line to show, from 1."`
 	ToLine   int64  `query:"to_line" doc:"The last line to show."`
 	inLoop
@@ -46,6 +46,9 @@ func viewFile(q *request, in *viewFileInput) (jsonform.Object, error) {
 	}
 	if in.FromLine != 0 || in.ToLine != 0 {
 		op.ViewRange = []int64{cmp.Or(in.FromLine, 1), cmp.Or(in.ToLine, -1)}
+	}
+	if client.IsFileVersion(op.Path) {
+		return written(q.board.ViewFileVersion(q.ctx, op.Path, client.ReadOptions{}, op.ViewRange...))
 	}
 	// HEAD shows no text, so it must not mark any as seen. Observers and closed boards have no loops.
 	if q.hasLoop(in.inLoop) && q.r.Method != "HEAD" {

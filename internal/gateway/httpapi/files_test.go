@@ -28,6 +28,21 @@ func TestTwoAgentsEditAFileWithoutALostUpdate(t *testing.T) {
 	})
 }
 
+func TestAnEarlierVersionOfAFileIsReadButDoesNotCountAsSeen(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
+		const create = `{"command":"create","path":"/shared_memory/a.md","file_text":"one\ntwo\n"}`
+		ann.call(200, "POST /memory", create)
+		ann.call(200, "POST /memory", `{"command":"str_replace","path":"f-1","old_str":"two","new_str":"three"}`)
+		bob.call(200, "GET /files/f-1@1", "").want(`{"key":"file:f-1","version":1,"text":"one\ntwo\n"}`)
+		bob.call(200, "GET /files/file:f-1@1?from_line=2", "").want(`{"text":"two\n"}`)
+		bob.call(200, "POST /memory", `{"command":"view","path":"f-1@1"}`).want(`{"version":1,"text":"~two"}`)
+		bob.call(409, "POST /memory", create).want(`{"outcome":"not_seen"}`)
+		bob.call(404, "GET /files/f-1@3", "")
+		bob.call(400, "GET /files/f-1@1?from_line=-2", "")
+	})
+}
+
 func TestAViewShowsOnlyWhatOthersWrote(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /append/facts/a?text", "the port is 8972", "Raftboard-Agent: ann")

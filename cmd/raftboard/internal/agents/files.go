@@ -1,6 +1,7 @@
 package agents
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -11,7 +12,6 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	wirepb "raftboard/transport/pb"
 )
 
 // filesCommand groups the verbs of shared files.
@@ -81,24 +81,22 @@ func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView, raw bool) e
 	if _, is := state.ParseFileID(id); !is {
 		return exitcode.Usagef("raftboard files view lists the ids", "%q: a version is named by the id of its file, as f-3@2", op.Path)
 	}
-	q := &wirepb.ContentQuery{Key: "file:" + op.Path, LimitBytes: state.MaxFileBytes}
-	if len(op.ViewRange) > 0 {
-		q.FromLine, q.ToLine = uint64(max(0, op.ViewRange[0])), uint64(max(0, op.ViewRange[1]))
+	var lines []int64
+	if len(op.ViewRange) > 0 { // here a number below 1 stands for the start or the end
+		lines = []int64{max(1, op.ViewRange[0]), cmp.Or(max(0, op.ViewRange[1]), -1)}
 	}
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
 	}
-	c, read, err := b.Content(ctx, q, a.remote.Reading())
+	r, err := b.ViewFileVersion(ctx, op.Path, a.remote.Reading(), lines...)
 	if err != nil {
 		return cli.Refused(err)
 	}
 	if raw {
-		return a.console.Raw([]byte(c.GetContent()), false)
+		return a.console.Raw(r.Value, false)
 	}
-	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: "file:" + id, Version: c.GetVersion(), Rev: read.Rev, Author: c.GetAuthor(),
-		AuthorWallMs: c.GetWallMs(), Value: []byte(c.GetContent()), File: &boardpb.FileAnswer{Lines: uint32(c.GetLines())}}
-	return a.console.PrintResult(r, c.GetText())
+	return a.console.PrintResult(r, r.File.Text)
 }
 
 func lineNumber(text string) (int64, error) {
