@@ -49,6 +49,7 @@ type newItem struct {
 
 func postItems(q *request, in *struct {
 	newItem
+	Lease        *string   `query:"lease" doc:"The handle of a claim. The items are posted only while you hold that lease."`
 	Items        []newItem `json:"items" doc:"Several items instead of one, posted all or none."`
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
 	Backlog      *struct {
@@ -75,11 +76,21 @@ func postItems(q *request, in *struct {
 		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
 			ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites})
 	}
-	res, err := q.board.Enqueue(q.ctx, op)
+	held, err := q.parseLease(in.Lease)
+	if err != nil {
+		return nil, err
+	}
+	send := func(cmd *boardpb.Command) (*boardpb.Result, error) { return q.board.Do(q.ctx, cmd) }
+	if held != nil {
+		op.Fence = held.Ref()
+		send = func(cmd *boardpb.Command) (*boardpb.Result, error) { return q.doUnder(held, inLoop{}, cmd) }
+	}
+	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
 	if errors.Is(err, client.ErrNotActive) && single && in.Priority == nil && in.Delay == 0 && len(in.Needs) == 0 && !in.SkipExisting && in.Backlog == nil {
-		// Feature level 1 posts an item by creating its key.
-		res, err = q.board.Set(q.ctx, in.Key, in.Value, client.SetOptions{Source: in.Source, Summary: in.Summary, Cites: in.Cites})
+		// Creating its key also posts an item. Feature level 1 knows no other way, nor does level 2 under a lease.
+		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
+		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
 		tally = &boardpb.Tally{Posted: 1}
 	}
 	o, err := written(res, err)
