@@ -27,7 +27,7 @@ async def python_worker(urls: list[str], token: str, cacert: Path, pace: Callabl
         return str(lease.input).upper()
 
     async with raftboard.AsyncBoard(urls, token=token, cacert=cacert) as board:
-        await board.work("claims/*", shout, ttl=300, until_empty=True)
+        await board.work("claims/*", shout, ttl=300, until_empty=True, max_attempts=3)
 
 
 async def curl_worker(urls: list[str], token: str, cacert: Path, pace: Callable[[], Awaitable[None]]) -> None:

@@ -1,6 +1,10 @@
 """Real nodes, and a fresh board for each test."""
 
+import os
 import secrets
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 from cluster import Cluster, forget_environment, program
@@ -59,3 +63,31 @@ def relay(node, connect):
     with Relay(node.http[0]) as relay, connect(url=relay.url) as relay.board:
         yield relay
         relay.on_answer, relay.cut_off = lambda request: True, False
+
+
+@pytest.fixture
+def python_environment():
+    return os.environ | {"PYTHONPATH": str(Path(raftboard.__file__).parents[1])}
+
+
+@pytest.fixture
+def start_script(options, python_environment):
+    """Start a program that has `board` and `options`, with pipes for its output."""
+    programs = []
+
+    def start(script, **changes):
+        prelude = f"import raftboard\noptions = {options | changes}\nboard = raftboard.Board(**options)\n"
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+        programs.append(subprocess.Popen([sys.executable, "-c", prelude + script], env=python_environment, **pipes))
+        return programs[-1]
+
+    yield start
+    for started in programs:
+        with started:
+            started.kill()
+
+
+@pytest.fixture
+def configure(node, options):
+    """Change settings of the test's board."""
+    return lambda *settings: node.command("board", "settings", "-b", options["board"], *settings)

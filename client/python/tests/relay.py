@@ -17,6 +17,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.node = tuple(address.split(":"))
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
         self.on_answer = lambda request: True  # False loses the answer.
+        self.own_answers = []  # The next requests get these instead of reaching the node.
         self.cut_off = False
         self.connections = 0
         self.requests = queue.Queue()
@@ -35,7 +36,9 @@ class Relay(socketserver.ThreadingTCPServer):
                 data = source.recv(1 << 20)
                 if not data or self.cut_off:
                     return
-                if source is client:
+                if source is client and self.own_answers:
+                    client.sendall(self.own_answers.pop(0))
+                elif source is client:
                     node.sendall(request := data)
                     self.requests.put(request)
                 elif not data.startswith(b"HTTP/1.1 ") or self.on_answer(request):

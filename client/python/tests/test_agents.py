@@ -1,5 +1,7 @@
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 import raftboard
 
 PLAN = "/shared_memory/plan.md"
@@ -96,3 +98,71 @@ def test_a_conflict_in_a_phase_is_resolved(board):
     assert conflict.outcome == "conflict"
     assert board.resolve_phase("a", "local", {"x": 2}, version_read=0, version_seen=conflict.version)
     assert board.read_phase("a").data == {"x": 2}
+
+
+def test_an_escalated_conflict_is_listed_settled_and_audited(board):
+    board.define_phase("a")
+    board.write_phase("a", {"x": 1}, version_read=0)
+    check = board.detect_conflict("a", version_read=0, keys=["x"])
+    assert (check.conflict, check.overlap, check.mergeable) == (True, ["x"], False)
+    assert board.write_phase("a", {"x": 2}, version_read=0).overlap == ["x"]
+    escalated = board.resolve_phase("a", "escalate", {"x": 2}, version_read=0, version_seen=check.version_current)
+    [conflict] = board.phase_conflicts()
+    assert (conflict.id, conflict.local, conflict.current) == (escalated.conflict_id, {"x": 2}, {"x": 1})
+    assert board.settle_conflict(conflict.id, {"x": 3})
+    assert board.read_phase("a").data == {"x": 3}
+    assert list(board.phase_conflicts()) == []
+    assert [decided.resolved_by for decided in board.phase_conflicts("a", decided=True)] == ["alice"]
+    audit = list(board.phase_audit("a"))
+    assert any(record.conflict_detected for record in audit) and audit[-1].keys_modified == ["x"]
+    assert list(board.phase_audit("a", after=audit[0].number)) == audit[1:]
+
+
+def test_a_digest_is_planned_and_posted(board):
+    for n in range(33):
+        board.say(f"step {n}", desk="ops")
+    assert not board.plan_digest(desk="ops").due
+    plan = board.plan_digest(desk="ops", fold_after=2)
+    assert plan.due and (plan.first, plan.through) == (1, 3) and "step 2" in plan.text
+    assert board.post_digest(plan, "Three steps.", pinned=[2])
+    assert "Three steps." in board.transcript(desk="ops", window=99, fenced=True)["text"]
+
+
+def test_a_deliberation_has_standings_experts_and_bids(board, bob):
+    assert board.standings().carried == []
+    board.set("draft", 1)
+    board.say("!propose #draft-1 ready to publish", cites=["draft@1"])
+    bob.say("!support #draft-1 ^1 I checked the examples")
+    standings = board.standings()
+    assert standings.carried == ["draft-1"] and sorted(standings.standings[0].supporters) == ["alice", "bob"]
+    assert board.standings(threshold=3).carried == board.standings(at=1).carried == []
+    assert "draft-1" in {expert.topic for expert in board.directory()}
+    assert {bid.agent for bid in board.bids(["alice", "bob"]).bids} == {"alice", "bob"}
+    assert board.bids({"alice": 10**9, "bob": 0}).next == "bob"
+
+
+def test_a_subagent_is_nested_under_its_parent(connect, bob):
+    parent, child = connect(agent="lead"), connect(parent_agent="lead")
+    bob.memory({"command": "create", "path": "/shared_memory/news.md", "file_text": "news\n"})
+    assert child.notice() == "" and "bob" in parent.notice()
+    child.memory({"command": "create", "path": PLAN, "file_text": "measure\n"})
+    child.close()
+    child.memory({"command": "append", "path": PLAN, "text": "report\n"})
+    writes = [event for event in bob.watch(kinds=["delivered"], after_rev=0, timeout=0) if event.author == "alice"]
+    assert [event.json.get("nested") for event in writes] == [True, True]
+    assert parent.notice()
+
+
+def test_a_file_is_read_at_any_version_that_is_kept(board):
+    assert board.read_file(PLAN) is None and board.files() == []
+    board.memory({"command": "create", "path": PLAN, "file_text": "measure\n"})
+    board.memory({"command": "str_replace", "path": PLAN, "old_str": "measure", "new_str": "weigh"})
+    now = board.read_file(PLAN)
+    assert (now.id, now.path, now.version, now.text) == ("f-1", PLAN, 2, "weigh\n")
+    assert [(file.id, file.version) for file in board.files()] == [("f-1", 2)]
+    assert board.read_file("f-1@1").text == board.read_file("file:f-1@1").text == "measure\n"
+    assert board.read_file("f-1@3") is None
+    with pytest.raises(raftboard.Error, match="directory"):
+        board.read_file("/shared_memory")
+    board.memory({"command": "delete", "path": PLAN})
+    assert board.read_file("f-1") is None

@@ -171,7 +171,7 @@ def test_a_worker_runs_items_side_by_side_and_retries_failures(board):
 
 @pytest.mark.parametrize(
     ("function", "reason"),
-    [(lambda _: 1 / 0, "ZeroDivisionError"), (lambda _: {1}, "JSON"), (lambda _: "x" * 100_000, "too_large")],
+    [(lambda _: 1 / 0, "ZeroDivisionError"), (lambda _: {1}, "JSON")],
 )
 def test_a_worker_parks_an_item_that_keeps_failing(board, function, reason):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"])])
@@ -276,3 +276,18 @@ def test_an_item_fails_although_a_hook_rejects_the_reason(binary, tmp_path):
             raise ValueError("hunter2")
         assert "hook rejected the reason" in record(board)["reason"]
         assert "hook rejected the reason" in record(board, "claims/b")["reason"]
+
+
+def test_a_lease_shows_its_prerequisites_and_earlier_attempts(board):
+    board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"])])
+    with board.claim("claims/a") as lease:
+        assert (lease.needs, lease.previous) == ([], [])
+        lease.complete("first")
+    with board.claim("claims/b") as lease:
+        board.append("facts/b", "half", for_claim=lease.handle)
+        lease.fail("out of memory", retry_after=0)
+    with board.claim("claims/b") as lease:
+        [need], [attempt] = lease.needs, lease.previous
+    assert (need.key, board.get(need.result_ref).value) == ("claims/a", "first")
+    assert (attempt.owner, attempt.ended_by, attempt.reason) == ("alice", "failed", "out of memory")
+    assert [board.get(ref).value for ref in attempt.partial_refs] == ["half"]

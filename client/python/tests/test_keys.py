@@ -35,7 +35,7 @@ def test_a_bad_key_never_reads_another(board, key):
 def test_bad_values_are_refused(board):
     with pytest.raises(ValueError):
         board.set("draft", float("nan"))
-    for size in 100_000, 5_000_000:
+    for size in 1_500_000, 5_000_000:
         with pytest.raises(raftboard.Error) as refused:
             board.set("draft", "x" * size)
         assert pickle.loads(pickle.dumps(refused.value)).code == "too_large"
@@ -132,3 +132,20 @@ def test_hundreds_of_waits_leave_room_for_other_calls(options):
             assert [event.value for event in await waits] == ["go"] * 300
 
     asyncio.run(main())
+
+
+def test_an_entry_shows_that_it_is_invalidated_or_rests_on_one_that_is(board):
+    board.append("findings/a", 1)
+    board.append("findings/b", 2, cites=["findings/a@1"], summary="two")
+    assert (board.get("findings/a").invalidated, board.get("findings/b").rests_on_invalidated) == (None, [])
+    assert board.invalidate("findings/a@1", "measured on the wrong host")
+    for a, b in (
+        (board.get("findings/a"), board.get("findings/b")),
+        (board.get("findings/a@1"), board.get("findings/b@1")),
+        (next(board.history("findings/a")), next(board.history("findings/b"))),
+        board.entries("findings/*"),
+    ):
+        assert (a.invalidated.by, a.invalidated.reason) == ("alice", "measured on the wrong host")
+        assert "wrong host" in repr(a) and len({a, b}) == 2
+        assert (b.invalidated, b.summary) == (None, "two")
+        assert b.rests_on_invalidated == b.cites == ["kv:findings/a@1"]

@@ -90,9 +90,11 @@ def test_a_strict_store_reports_lost_updates(store, bob):
     assert store.list_namespaces() == []
 
 
-def test_semantic_search_and_expiry_are_refused(store):
-    with pytest.raises(NotImplementedError, match="semantic"):
-        store.search(("a",), query="cats")
+def test_an_index_and_a_query_are_ignored_and_expiry_is_refused(store):
+    store.put(("a",), "k", {"text": "dogs"}, index=["text"])
+    asyncio.run(store.aput(("a",), "l", {"text": "mice"}, index=False))
+    with pytest.warns(UserWarning, match="ignores query"):
+        assert [item.key for item in store.search(("a",), query="cats", filter={"text": "dogs"})] == ["k"]
     with pytest.raises(NotImplementedError, match="expire"):
         store.batch([PutOp(("a",), "k", {}, ttl=1)])
 

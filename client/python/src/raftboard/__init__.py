@@ -3,10 +3,24 @@
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, PhaseLock, Watch
 from ._board import AsyncBoard
+from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
 from ._lease import AsyncLease
 from ._phases import AsyncPhaseLock
-from ._records import Entry, Event, ItemResult, Phase, Result
+from ._records import (
+    Attempt,
+    AuditRecord,
+    ConflictCheck,
+    Entry,
+    Event,
+    Invalidation,
+    ItemResult,
+    Need,
+    Phase,
+    PhaseConflict,
+    Result,
+    SharedFile,
+)
 from ._watch import AsyncWatch
 from ._worker import StopWork, Stuck, WorkSummary
 
@@ -15,23 +29,36 @@ __all__ = [
     "AsyncLease",
     "AsyncPhaseLock",
     "AsyncWatch",
+    "Attempt",
+    "AuditRecord",
+    "Bid",
+    "Bids",
     "Board",
+    "ConflictCheck",
+    "DigestPlan",
     "Entry",
     "Error",
     "Event",
+    "Expert",
     "Forbidden",
     "Gone",
+    "Invalidation",
     "Item",
     "ItemResult",
     "Lease",
     "LeaseLost",
+    "Need",
     "NotDone",
     "NotFound",
     "Phase",
+    "PhaseConflict",
     "PhaseLock",
     "Posted",
     "RateLimited",
     "Result",
+    "SharedFile",
+    "Standing",
+    "Standings",
     "StopWork",
     "Stuck",
     "Unavailable",

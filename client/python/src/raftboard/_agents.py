@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Any
 
 from ._client import Client
-from ._errors import Error
-from ._records import Object, Result, encode
+from ._errors import Error, NotFound
+from ._records import Object, Result, SharedFile, encode
 from ._session import Request, get, post
 
 LONGEST_TOOL_WAIT = 3600.0
@@ -73,6 +73,27 @@ class AgentCalls(Client):
                 command[name] = re.sub(r"^/memories(?=/|$)", "/shared_memory", command[name])
         wait = LONGEST_TOOL_WAIT if command.get("command") == "wait" else 0
         return await self._observe(Request("POST", "memory", encode(command), wait=wait, as_agent=True))
+
+    async def read_file(self, path: str) -> SharedFile | None:
+        """Read a shared file by its path or id, or an earlier version as "f-3@2". A missing file gives None.
+
+        The text is plain, without the fence for a model. Reading the current version counts as a view.
+        """
+        try:
+            answer = await self._send(Request("GET", f"files/{path.lstrip('/')}", as_agent=True))
+        except NotFound as error:
+            if "key" not in error.json:  # The board itself is missing.
+                raise
+            return None
+        if not answer["key"].startswith("file:"):
+            raise Error.make("bad_path", f"{path} is a directory", "list the files with board.files()")
+        if answer["file"].get("deleted"):
+            return None
+        return SharedFile.parse(answer | {"id": answer["key"].removeprefix("file:")})
+
+    async def files(self) -> list[SharedFile]:
+        """List the shared files, without their text."""
+        return [SharedFile.parse(row) for row in (await self._send(get("files"))).get("file", {}).get("files", ())]
 
     async def notice(self) -> str:
         """Return a line about files that others have changed, or "". Each change is told once."""

@@ -46,15 +46,23 @@ def item_json(item: Item) -> Object:
     )
 
 
-def batches(items: Iterable[Item]) -> list[Object]:
-    """Return the bodies of the requests. The list's hash lets the board resume an interrupted run."""
+@dataclass(frozen=True)
+class Backlog:
+    requests: list[Object]
+    value_bytes: dict[str, int]  # By key.
+
+
+def prepare(items: Iterable[Item]) -> Backlog:
+    """Make the bodies of the requests. The list's hash lets the board resume an interrupted run."""
     rows = [item_json(item) for item in _ordered(items)]
     dependents = Counter(need for row in rows for need in row.get("needs", ()))
     digest = hashlib.sha256()
     starts: list[int] = []
+    value_bytes = {}
     size = needs = 0
     for index, row in enumerate(rows):
         value = encode(row["value"])
+        value_bytes[row["key"]] = len(value)
         digest.update(f"{row['key']} {len(value)} ".encode() + value)
         if row["key"] in dependents:  # The board must not purge it before its dependents arrive.
             row["expected_dependents"] = dependents[row["key"]]
@@ -65,10 +73,11 @@ def batches(items: Iterable[Item]) -> list[Object]:
             starts.append(index)
             size, needs = row_size, len(row_needs)
     backlog = {"id": digest.hexdigest()[:32], "total": len(rows)}
-    return [
+    requests = [
         {"items": rows[start:end], "skip_existing": True, "backlog": backlog | {"offset": start}}
         for start, end in pairwise([*starts, len(rows)])
     ]
+    return Backlog(requests, value_bytes)
 
 
 def _ordered(items: Iterable[Item]) -> Iterable[Item]:

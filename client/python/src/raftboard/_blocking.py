@@ -92,6 +92,7 @@ class Lease(ItemGrant, _BlockingGrant):
     complete = _call(AsyncLease.complete)
     fail = _call(AsyncLease.fail)
     release = _call(AsyncLease.release)
+    heartbeat = _call(AsyncLease.heartbeat)
     detach = _call(AsyncLease.detach)
 
 
@@ -130,6 +131,7 @@ class Board(Client):
     append = _call(AsyncBoard.append)
     delete = _call(AsyncBoard.delete)
     txn = _call(AsyncBoard.txn)
+    invalidate = _call(AsyncBoard.invalidate)
     mutate = _call(AsyncBoard.mutate)
     watch = _adapt(AsyncBoard.watch, Watch)
 
@@ -147,6 +149,10 @@ class Board(Client):
     read_phase = _call(AsyncBoard.read_phase)
     write_phase = _call(AsyncBoard.write_phase)
     resolve_phase = _call(AsyncBoard.resolve_phase)
+    detect_conflict = _call(AsyncBoard.detect_conflict)
+    phase_conflicts = _iterate(AsyncBoard.phase_conflicts)
+    settle_conflict = _call(AsyncBoard.settle_conflict)
+    phase_audit = _iterate(AsyncBoard.phase_audit)
     reopen_phase = _call(AsyncBoard.reopen_phase)
     lock_phase = _enter(AsyncBoard.lock_phase, PhaseLock)
 
@@ -157,9 +163,17 @@ class Board(Client):
     delta = _call(AsyncBoard.delta)
     accept = _call(AsyncBoard.accept)
     memory = _call(AsyncBoard.memory)
+    read_file = _call(AsyncBoard.read_file)
+    files = _call(AsyncBoard.files)
     notice = _call(AsyncBoard.notice)
     tools = _call(AsyncBoard.tools)
     call_tool = _call(AsyncBoard.call_tool)
+
+    plan_digest = _call(AsyncBoard.plan_digest)
+    post_digest = _call(AsyncBoard.post_digest)
+    standings = _call(AsyncBoard.standings)
+    directory = _call(AsyncBoard.directory)
+    bids = _call(AsyncBoard.bids)
 
     def work(
         self,

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal, Self
 
 from ._agents import AgentCalls
+from ._deliberation import DeliberationCalls
 from ._keys import KeyCalls
 from ._phases import PhaseCalls
 from ._queue import QueueCalls
@@ -12,7 +13,7 @@ from ._session import Request
 from ._watch import AsyncWatch
 
 
-class AsyncBoard(KeyCalls, QueueCalls, PhaseCalls, AgentCalls):
+class AsyncBoard(KeyCalls, QueueCalls, PhaseCalls, AgentCalls, DeliberationCalls):
     """A board for asyncio. Any number of tasks and event loops may share one."""
 
     async def __aenter__(self) -> Self:

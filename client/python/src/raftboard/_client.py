@@ -4,10 +4,11 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from typing import Self
 
-from ._config import Config, File, default_timeout, parse_urls, read_token, setting, system_user, tls_context
+from ._config import Config, File, default_timeout, parse_urls, read_token, setting, system_user
 from ._engine import Engine, Runner, engine
 from ._records import Object, Result
 from ._session import Request, Session
+from ._tls import TLSFiles
 
 
 class Client:
@@ -22,6 +23,7 @@ class Client:
         token_file: File | None = None,
         name: str | None = None,
         agent: str = "",
+        parent_agent: str = "",
         cacert: File | None = None,
         cert: File | None = None,
         key_file: File | None = None,
@@ -33,7 +35,8 @@ class Client:
 
         `url` is one URL, a list, or several separated by commas. An argument that is None comes from
         its variable, such as RAFTBOARD_TOKEN_FILE; that of `name` is RAFTBOARD_AS. Clients with the
-        same `agent` count as one reader of shared files. All durations are in seconds.
+        same `agent` count as one reader of shared files. A subagent names the `agent` of the client
+        that started it as `parent_agent`. All durations are in seconds.
         """
         if token is None and token_file is None:
             token, token_file = setting(None, "TOKEN"), setting(None, "TOKEN_FILE")
@@ -48,9 +51,10 @@ class Client:
             board=setting(board, "BOARD") or "default",
             name=setting(name, "AS") or ("" if token or cert else system_user()),
             agent=agent,
+            parent_agent=parent_agent,
             token=token,
             token_file=token_file,
-            tls=tls_context(cacert, cert, key_file) if any(url.scheme == "https" for url in urls) else None,
+            tls=TLSFiles(cacert, cert, key_file) if any(url.scheme == "https" for url in urls) else None,
             server_name=setting(server_name, "SERVER_NAME"),
             incarnation=setting(incarnation, "INCARNATION"),
             timeout=default_timeout() if timeout is None else timeout,

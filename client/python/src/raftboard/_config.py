@@ -4,11 +4,12 @@ import getpass
 import ipaddress
 import os
 import re
-import ssl
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import SplitResult, urlsplit
+
+from ._tls import TLSFiles
 
 File = str | os.PathLike[str]
 
@@ -22,16 +23,19 @@ class Config:
     board: str
     name: str
     agent: str
+    parent_agent: str
     token: str = field(repr=False)
     token_file: str
-    tls: ssl.SSLContext | None
+    tls: TLSFiles | None
     server_name: str
     incarnation: str
     timeout: float
 
     def __post_init__(self) -> None:
-        for name in ("name", "agent", "token", "incarnation"):
+        for name in ("name", "agent", "parent_agent", "token", "incarnation"):
             check_header(name, getattr(self, name))
+        if self.agent and self.agent == self.parent_agent:
+            raise ValueError("an agent cannot be its own parent: give the subagent another agent name")
         if not self.timeout > 0:
             raise ValueError("timeout must be a positive number of seconds")
         for url in self.urls:
@@ -61,7 +65,10 @@ def parse_urls(urls: str | Sequence[str] | None, needs_tls: bool) -> list[SplitR
     if urls is None:
         urls = setting(None, "URL")
         if not urls and setting(None, "ENDPOINTS"):
-            raise ValueError("RAFTBOARD_ENDPOINTS names gRPC ports: set RAFTBOARD_URL to the nodes' HTTP URLs")
+            raise ValueError(
+                "RAFTBOARD_ENDPOINTS names gRPC ports: "
+                "start the nodes with --http-addr, and set RAFTBOARD_URL to their HTTP URLs"
+            )
         urls = urls or f"{'https' if needs_tls else 'http'}://127.0.0.1:8972"
     texts = urls.split(",") if isinstance(urls, str) else urls
     parsed = [urlsplit(check_header("url", text.strip().rstrip("/"))) for text in texts]
@@ -75,16 +82,6 @@ def parse_urls(urls: str | Sequence[str] | None, needs_tls: bool) -> list[SplitR
         if needs_tls and url.scheme == "http":
             raise ValueError(f"{url.geturl()} does not use TLS: write https, or leave out cacert and cert")
     return parsed
-
-
-def tls_context(cacert: str, cert: str, key_file: str) -> ssl.SSLContext:
-    try:
-        context = ssl.create_default_context(cafile=cacert or None)
-        if cert:
-            context.load_cert_chain(cert, key_file or None)
-    except OSError as error:
-        raise ValueError(f"check the files {cacert=}, {cert=} and {key_file=}: {error}") from error
-    return context
 
 
 def default_timeout() -> float:

@@ -12,11 +12,13 @@ import logging
 import os
 import random
 import selectors
+import socket
 import sys
 import threading
 import time
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from functools import partial
 from typing import Any, TypeVar, cast
 
 T = TypeVar("T")
@@ -39,6 +41,24 @@ def backoff(failures: int) -> float:
     return min(0.05 * 2.0 ** min(failures, 5), 1.0) * _jitter.uniform(0.5, 1)
 
 
+def in_thread(function: Callable[[], T]) -> asyncio.Future[T]:
+    """Like asyncio.to_thread, whose executor refuses all work once the main thread has ended."""
+    future: concurrent.futures.Future[T] = concurrent.futures.Future()
+    future.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            future.set_result(function())
+        except Exception as error:
+            future.set_exception(error)
+
+    try:
+        threading.Thread(target=run, name="raftboard-call", daemon=True).start()
+    except RuntimeError:  # From 3.12 on, Python starts no thread while it exits.
+        run()
+    return asyncio.wrap_future(future)
+
+
 class Engine:
     """An event loop on a daemon thread. A process has one."""
 
@@ -47,7 +67,18 @@ class Engine:
         polls = hasattr(selectors, "PollSelector")
         self.loop = asyncio.SelectorEventLoop(selectors.PollSelector()) if polls else asyncio.new_event_loop()
         self.cleanups: set[concurrent.futures.Future[Any]] = set()
+        self._lookups: dict[str, asyncio.Future[Any]] = {}
+        self.loop.getaddrinfo = self._resolve  # type: ignore[method-assign]
         threading.Thread(target=self.loop.run_forever, name="raftboard", daemon=True).start()
+
+    async def _resolve(self, host: Any, port: Any, **options: int) -> Any:
+        """All who ask for a name share one lookup, so a hung name server costs one thread a name."""
+        name = f"{host}:{port}"
+        if name not in self._lookups:
+            self._lookups[name] = in_thread(partial(socket.getaddrinfo, host, port, **options))
+            # Reading the exception keeps asyncio from logging one that came too late for every caller.
+            self._lookups[name].add_done_callback(lambda _: self._lookups.pop(name).exception())
+        return await asyncio.shield(self._lookups[name])
 
     def clean_up(self, work: Coro[T]) -> concurrent.futures.Future[T]:
         """Start work that must outlive its caller. The process waits briefly for it when it exits."""
@@ -111,9 +142,12 @@ class Runner:
 
     async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
         """Run a long computation without blocking an event loop."""
-        return await asyncio.to_thread(function, *arguments)
+        return await in_thread(partial(function, *arguments))
 
-    async def parallel(self, count: int, job: Callable[[], Coro[None]]) -> None:
+    async def parallel(
+        self, count: int, job: Callable[[], Coro[None]], interrupted: Callable[[BaseException], None]
+    ) -> None:
+        """Run `count` jobs. Threads cannot be cancelled, so their wait goes on unless `interrupted` raises."""
         async with asyncio.TaskGroup() as group:
             for _ in range(count):
                 group.create_task(job())
@@ -132,15 +166,29 @@ class BlockingRunner(Runner):
     async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
         return function(*arguments)
 
-    async def parallel(self, count: int, job: Callable[[], Coro[None]]) -> None:
-        threads = [threading.Thread(target=lambda: drive(job()), daemon=True) for _ in range(count - 1)]
-        for thread in threads:
-            thread.start()
+    async def parallel(
+        self, count: int, job: Callable[[], Coro[None]], interrupted: Callable[[BaseException], None]
+    ) -> None:
+        def run(ended: threading.Event) -> None:
+            try:
+                drive(job())
+            finally:
+                ended.set()
+
+        ends = []  # After an interrupted join, Python takes a running thread for ended.
         try:
+            for _ in range(count - 1):
+                threading.Thread(target=run, args=[ended := threading.Event()], daemon=True).start()
+                ends.append(ended)
             await job()
-        finally:
-            for thread in threads:
-                thread.join()
+        except BaseException as error:
+            interrupted(error)
+        while ends:
+            try:
+                if ends[-1].wait(1):  # On Windows, Ctrl-C does not end a wait.
+                    ends.pop()
+            except BaseException as error:
+                interrupted(error)
 
 
 def drive(work: Coro[T]) -> T:

@@ -1,21 +1,27 @@
 """Getting, renewing and giving back leases on the engine, where a caller's cancellation cannot cut it short."""
 
 import asyncio
+import math
 import secrets
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TypeVar
 
+from ._causes import is_clean_exit, is_interruption
 from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._records import Object, millis
+from ._records import Object, encode, millis
 from ._session import Request, Session, get, post
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
 MAX_REASON_BYTES = 512
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
+
+# How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
+TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
+OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
 
 Cause = TypeVar("Cause", bound=BaseException | None)
 
@@ -54,43 +60,64 @@ class Hold:
         self.session, self.grant = session, grant
         self.ttl: float = grant["ttl_ms"] / 1000
         self.renewed = sent  # The board began to count after this moment.
+        self.expires = sent + self.ttl
+        self.oversized: Error | None = None  # The refusal of a result as too large.
         self.ended = ""  # How the holder ended it.
+        self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = False
         self.over = asyncio.Event()
         self._loss: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
         self._keeper: asyncio.Task[None] | None = None
+        session.holds[grant["key"], grant["generation"]] = self
 
     def loss(self) -> LeaseLost | None:
         """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
         if self.ended:
             return None
-        if not self._loss and now() >= self.renewed + self.ttl:
+        if not self._loss and now() >= self.expires:
             message = f"no node renewed the lease of {self.grant['key']} for {self.ttl:g} s"
             self._loss = LeaseLost.make("lease_expired", message, "stop the work, and claim again")
         return self._loss
 
     async def start(self) -> None:
         if now() - self.renewed > self.ttl / 3:  # After a wait, the age of the grant is unknown.
-            await self._renew()
+            await self.renew()
         self._keeper = asyncio.create_task(self._keep())
 
-    async def _renew(self) -> None:
+    async def renew(self, extend: float | None = None) -> Object:
         sent = now()
-        await self.session.send(self._renewal)
-        self.renewed = sent
+        request = replace(self._renewal, body=encode({"extend_ms": millis(extend)})) if extend else self._renewal
+        try:
+            answer = await self.session.send(request)
+        except LeaseLost as error:
+            if not self.ending:  # Otherwise the holder's own request may have ended the lease.
+                await self.refused(error)
+            raise
+        self.expires = max(self.expires, sent + (extend or self.ttl))
+        if (extend or self.ttl) >= self.ttl:
+            self.renewed = sent
+        return answer
+
+    async def refused(self, error: LeaseLost) -> None:
+        if how := OWN_CAUSES.get(error.json.get("your_lease", {}).get("cause")):
+            self.ended_elsewhere = how
+        self._loss = error
+        self.over.set()
 
     async def _keep(self) -> None:
         while not self.loss():
             try:
-                async with asyncio.timeout(self.renewed + self.ttl - now()):
+                async with asyncio.timeout(self.expires - now()):
                     await asyncio.sleep(max(self.renewed + self.ttl / 3 - now(), min(self.ttl / 10, 1)))
-                    await self._renew()
-            except (Unavailable, RateLimited, TimeoutError):
+                    await self.renew()
+            except (Unavailable, RateLimited, TimeoutError, LeaseLost):
                 continue
             except Error as error:
-                if not self.ending:  # Otherwise the holder's own request may have ended the lease.
+                if not self.ending:
                     self._loss = LeaseLost(error.json)
+            except Exception:
+                log.exception("renewing the lease of %s failed unexpectedly, and is tried again", self.grant["key"])
         self.over.set()
 
     async def finish(self, request: Request, how: str) -> Object:
@@ -99,8 +126,11 @@ class Hold:
         try:
             answer = await self.session.send(request)
         except LeaseLost as error:
-            self._loss = error
-            self.over.set()
+            await self.refused(error)
+            raise
+        except Error as error:
+            if how == "done" and error.code == "too_large":
+                self.oversized = error
             raise
         finally:
             self.ending = False
@@ -113,6 +143,30 @@ class Hold:
         self.over.set()
         if self._keeper:
             self._keeper.cancel()
+
+
+async def send_txn(session: Session, request: Request, ops: Sequence[Object]) -> Object:
+    """Send a txn, and note which of this client's leases it ends."""
+    endings = [
+        (hold, TXN_ENDINGS[verb])
+        for op in ops
+        if isinstance(op, dict)  # The node refuses a txn of another form.
+        for verb, lease in op.items()
+        if verb in TXN_ENDINGS and isinstance(lease, dict)
+        if isinstance(lease.get("key"), str) and isinstance(lease.get("generation"), int)
+        if (hold := session.holds.get((lease["key"], lease["generation"])))
+    ]
+    for hold, _ in endings:
+        hold.ending = True
+    try:
+        answer = await session.send(request)
+    finally:
+        for hold, _ in endings:
+            hold.ending = False
+    if answer["outcome"] == "ok":
+        for hold, how in endings:
+            await hold.stop(how)
+    return answer
 
 
 class Claim:
@@ -140,7 +194,7 @@ class Claim:
         finally:
             loss = None
             if self.session.engine is engine():  # A forked child leaves its parent's leases alone.
-                loss = next(filter(None, (hold.loss() for hold in self.holds)), None)
+                loss = next(filter(None, (hold.loss() for hold in self.holds if not hold.ended_elsewhere)), None)
                 closing = self.session.clean_up(self.close(cause))
                 if not isinstance(cause, GeneratorExit | Unavailable):
                     await run(linger(closing, PARTING_TIME if cause or loss else self.session.config.timeout))
@@ -204,7 +258,9 @@ class Claim:
 
     def _release(self, grant: Object, cause: BaseException | None) -> Request:
         path = f"claims/{grant['lease']}"
-        if self.delivered and isinstance(cause, Exception):
+        if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
+            cause = None
+        if self.delivered and cause is not None and not is_interruption(cause):
             return post(f"{path}/fail", reason=failure_reason(cause), retry_after_ms=millis(retry_delay(grant)))
         return post(f"{path}/release", refund=cause is not None or not self.delivered)
 
@@ -246,6 +302,13 @@ class Claim:
                     return
             await asyncio.sleep(1)
 
+    async def abandon(self, cause: BaseException) -> None:
+        """Give the leases back while their work goes on in another thread, which then finds them lost."""
+        for hold in self.holds:
+            message = f"the worker was interrupted, and gave {hold.grant['key']} back"
+            await hold.refused(LeaseLost.make("no_lease", message, "stop the work"))
+        await self.close(cause)
+
     async def _give_back(self, cause: BaseException | None) -> None:
         if self._unanswered:
             with suppress(LeaseLost):
@@ -256,7 +319,8 @@ class Claim:
                 try:
                     await self._end(hold, cause)
                 except LeaseLost as error:
-                    self._refused_release = error
+                    if not hold.ended_elsewhere:
+                        self._refused_release = error
         await self._close_loop()
 
 
@@ -292,3 +356,20 @@ class AdoptedClaim(Claim):
         answer = await self.session.send(replace(post(f"claims/{self.body['lease']}/heartbeat"), key=""))
         self.answer = {"ttl_ms": answer["expires_in_ms"], **answer, **self.body}
         self.holds = [self._hold(self.answer, sent)]
+
+
+class BorrowedClaim(Claim):
+    """The lease of the `raftboard work` or `run` that started this process, which renews and ends it."""
+
+    def __init__(self, session: Session, grant: Object) -> None:
+        super().__init__(session)
+        self.answer = grant
+
+    async def acquire(self, wait: float = 0) -> None:
+        self.holds = [self._hold(self.answer, now())]
+        self.holds[0].expires = math.inf
+        await self.holds[0].renew()  # This proves that the lease lives.
+
+    async def close(self, cause: BaseException | None) -> None:
+        for hold in self.holds:
+            await hold.stop()

@@ -2,11 +2,13 @@
 
 import asyncio
 import re
+import ssl
 from typing import NamedTuple, cast
 from urllib.parse import SplitResult
 
 from ._config import Config
 from ._engine import now
+from ._tls import refuses_client
 
 IDLE_TIME = 30.0  # Nodes close an idle connection after two minutes.
 MAX_IDLE = 64
@@ -15,6 +17,13 @@ PROBE_TIME = 2.0
 
 class NotANode(OSError):
     """Something else than a node's HTTP port answered."""
+
+
+class ClientRefused(OSError):
+    """The server refused the client in the TLS handshake, so it has read no request."""
+
+    def __str__(self) -> str:
+        return f"it refused the client's certificate, or wants one: {self.args[0]}"
 
 
 class Response(NamedTuple):
@@ -28,14 +37,19 @@ class Connection(asyncio.Protocol):
 
     def __init__(self) -> None:
         self.reader = asyncio.StreamReader()
+        self.refusal: Exception | None = None
+        self.heard = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
 
     def data_received(self, data: bytes) -> None:
+        self.heard = True
         self.reader.feed_data(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
+        if not self.heard and refuses_client(exc):
+            self.refusal = exc
         self.reader.feed_eof()
 
     async def read_response(self) -> Response:
@@ -83,29 +97,54 @@ class Node:
             if not (connection.transport.is_closing() or connection.reader.at_eof()):
                 return connection
         port = self.url.port or (443 if self._tls else 80)
-        _, connection = await asyncio.get_running_loop().create_connection(
-            Connection, self.url.hostname or "", port, ssl=self._tls, server_hostname=self._server_name
-        )
+        context = self._tls.context() if self._tls else None
+        try:
+            _, connection = await asyncio.get_running_loop().create_connection(
+                Connection, self.url.hostname or "", port, ssl=context, server_hostname=self._server_name
+            )
+        except ssl.SSLError as error:
+            if refuses_client(error):
+                raise ClientRefused(error) from error
+            raise
+        return connection
+
+    async def connect_accepted(self) -> Connection:
+        """Learn whether the client's certificate is accepted before a write depends on it.
+
+        The refusal can get lost when the server hangs up on a long request, which would leave that in doubt.
+        """
+        connection = await self.connect()
+        if self._tls and self._tls.has_certificate and not connection.heard:
+            await self._round_trip(connection, "GET", "/v1/whoami", {}, b"")
+            if connection.transport.is_closing():  # A proxy may answer only once on a connection.
+                return await self.connect()
         return connection
 
     async def exchange(
+        self, connection: Connection, method: str, target: str, headers: dict[str, str], body: bytes
+    ) -> Response:
+        response = await self._round_trip(connection, method, target, headers, body)
+        self._heard = now()
+        self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_TIME, self._drop, connection)
+        if len(self._idle) > MAX_IDLE:
+            self._drop(connection)
+        return response
+
+    async def _round_trip(
         self, connection: Connection, method: str, target: str, headers: dict[str, str], body: bytes
     ) -> Response:
         headers = {"Host": self.url.netloc, "Content-Length": str(len(body)), **headers}
         head = "".join(f"{name}: {value}\r\n" for name, value in headers.items() if value)
         try:
             connection.transport.write(f"{method} {self.url.path}{target} HTTP/1.1\r\n{head}\r\n".encode() + body)
-            response = await connection.read_response()
+            return await connection.read_response()
         except BaseException as error:
             connection.transport.abort()
             if isinstance(error, EOFError | ValueError | asyncio.LimitOverrunError):
+                if connection.refusal:
+                    raise ClientRefused(connection.refusal) from error
                 raise ConnectionError("the answer broke off") from error
             raise
-        self._heard = now()
-        self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_TIME, self._drop, connection)
-        if len(self._idle) > MAX_IDLE:
-            self._drop(connection)
-        return response
 
     async def raise_when_hung(self, headers: dict[str, str]) -> Response:
         """Tell a hung node from a long wait. All waits at this node share one probe."""

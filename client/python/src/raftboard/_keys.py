@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 from ._client import Client
 from ._errors import NotFound
+from ._holding import send_txn
 from ._records import Entry, Object, Result, encode
 from ._session import Request, get, post
 
@@ -107,9 +108,17 @@ class KeyCalls(Client):
         lease: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
-        """Apply all operations or none. `raftboard txn --help` describes operations and guards."""
+        """Apply all operations or none. `raftboard txn --help` describes operations and guards.
+
+        To complete, fail or release an item in it, pass that item's handle as `lease`.
+        """
         body = encode({"guards": guards, "ops": ops})
-        return await self._write(Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None))
+        request = Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None)
+        return Result.parse(await self._run(send_txn(self._session, request, ops)))
+
+    async def invalidate(self, ref: str, reason: str = "") -> Result:
+        """Mark a key, "KEY@VERSION" or "msg:17" as wrong. Its Entry shows that, as do those that cite it."""
+        return await self._write(post("invalidate", ref=ref, reason=reason))
 
     async def mutate(self, key: str, change: Callable[[Any], Any], *, default: Any = None) -> Result:
         """Replace a value by `change(value)`. For a missing key, `change` gets a copy of `default`.

@@ -8,7 +8,7 @@ from typing import Any
 from ._engine import Runner, engine
 from ._errors import Error, Gone, LeaseLost
 from ._holding import Hold, failure_reason, retry_delay
-from ._records import Object, Result, encode, given, millis
+from ._records import Attempt, Need, Object, Result, encode, given, millis
 from ._session import Request, post
 
 
@@ -70,9 +70,19 @@ class ItemGrant(Grant):
         return self._claimed.get("input")
 
     @property
+    def needs(self) -> list[Need]:
+        """The items that had to be done before this one, each with the reference of its result."""
+        return [Need.parse(need) for need in self._claimed.get("needs", ())]
+
+    @property
+    def previous(self) -> list[Attempt]:
+        """The latest earlier attempts at this item, with their reasons and their partial work."""
+        return [Attempt.parse(attempt) for attempt in self._claimed.get("previous", ())]
+
+    @property
     def _claimed(self) -> Object:
         if self.handle and "attempt" not in self.json:
-            raise AttributeError("an adopted lease has no input or attempt: pass them along with the handle")
+            raise AttributeError("an adopted lease has no input, attempt or past: pass them along with the handle")
         return self.json
 
 
@@ -119,6 +129,17 @@ class AsyncLease(ItemGrant, AsyncGrant):
     async def release(self, *, refund: bool = False) -> Result:
         """Give the lease back. With `refund`, this attempt does not count."""
         return await self._finish(post(f"claims/{self.handle}/release", refund=refund), "given_back")
+
+    async def heartbeat(self, *, extend: float | None = None) -> Result:
+        """Renew the lease now, or raise LeaseLost. It then lives for at least `extend` seconds, or its ttl.
+
+        Renewal is automatic. Call this before a step that you cannot undo, or before native code
+        that holds the GIL for longer than the ttl.
+        """
+        if extend is not None and not extend > 0:
+            raise ValueError("extend must be a positive number of seconds")
+        self.check()
+        return Result.parse(await self._run(self._held.renew(extend)))
 
     async def detach(self) -> str:
         """Stop renewing the lease without ending it, and return its handle for whoever continues."""

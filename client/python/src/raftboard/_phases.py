@@ -9,7 +9,7 @@ from ._client import Client
 from ._engine import now
 from ._holding import Claim, Hold
 from ._lease import AsyncGrant
-from ._records import Object, Phase, Result, millis
+from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
 from ._session import Request, Session, get, post
 from ._watch import POLL_TIME
 
@@ -131,6 +131,27 @@ class PhaseCalls(Client):
                 version_seen=version_seen,
             )
         )
+
+    async def detect_conflict(self, phase: str, *, version_read: int, keys: Sequence[str] = ()) -> ConflictCheck:
+        """Check whether a write of `keys`, or of every key, would conflict. This changes nothing."""
+        return ConflictCheck.parse(await self._send(get(f"phases/{phase}/detect", version_read=version_read, key=keys)))
+
+    async def phase_conflicts(self, phase: str | None = None, *, decided: bool = False) -> AsyncIterator[PhaseConflict]:
+        """Iterate over the escalated conflicts that wait for a supervisor. `decided` adds the others."""
+        async for row in self._rows(get("phase-conflicts", phase=phase, decided=decided), "conflicts"):
+            yield PhaseConflict.parse(row)
+
+    async def settle_conflict(
+        self, conflict_id: str, data: Object | None = None, *, keep: bool = False, if_version: int | None = None
+    ) -> Result:
+        """As a supervisor, decide a conflict: set the keys of `data`, or `keep` the phase as it is."""
+        request = post(f"phase-conflicts/{conflict_id}/settle", data=data, keep=keep, if_version=if_version)
+        return await self._write(request)
+
+    async def phase_audit(self, phase: str | None = None, *, after: int | None = None) -> AsyncIterator[AuditRecord]:
+        """Iterate over the commands on phases that the board keeps, oldest first, after the record `after`."""
+        async for row in self._rows(get("phase-audit", phase=phase, after=after), "records"):
+            yield AuditRecord.parse(row)
 
     async def reopen_phase(self, phase: str) -> Result:
         """Reopen a completed phase, which marks the phases that were built from it as stale."""

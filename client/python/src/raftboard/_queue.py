@@ -1,17 +1,22 @@
 """Claims and the work queue."""
 
+import asyncio
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
 
-from ._backlog import Item, Posted, batches, item_json
+from ._backlog import Item, Posted, item_json, prepare
 from ._client import Client
+from ._config import setting
+from ._engine import backoff, now
 from ._errors import Error
-from ._holding import AdoptedClaim, Claim
+from ._holding import AdoptedClaim, BorrowedClaim, Claim
+from ._inherited import inherited_grant
 from ._lease import AsyncLease
 from ._records import ItemResult, Object, Result, encode, millis
-from ._session import Request, get, post
+from ._room import check_backlog
+from ._session import Request, get
 from ._worker import Flag, StopWork, Worker, WorkSummary
 
 
@@ -24,26 +29,60 @@ class QueueCalls(Client):
         priority: int | None = None,
         delay: float | None = None,
         needs: Sequence[str] = (),
+        lease: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
-        """Post one item. The result is false if the key exists."""
-        body = encode(item_json(Item(key, value, priority=priority, delay=delay, needs=needs)))
-        return await self._write(Request("POST", "items", body, key=idempotency_key or None))
+        """Post one item. The result is false if the key exists.
 
-    async def post_all(self, items: Iterable[Item]) -> Posted:
+        With a handle in `lease`, the item is posted only while you hold that lease.
+        """
+        body = encode(item_json(Item(key, value, priority=priority, delay=delay, needs=needs)))
+        return await self._write(Request("POST", "items", body, {"lease": lease}, key=idempotency_key or None))
+
+    async def post_all(self, items: Iterable[Item], *, wait: float = 0, lease: str | None = None) -> Posted:
         """Post any number of items in batches, prerequisites first. Existing items stay as they are.
+
+        It first checks the namespaces, the sizes and the room, and posts nothing if the list cannot
+        fit. With `wait`, it instead posts as room appears, and gives up after so many seconds without
+        progress. `lease` works as in `post`.
 
         An error may leave earlier batches on the board. Post the same list again to add the rest.
         """
+        if not wait >= 0:
+            raise ValueError("wait must be 0 or more seconds")
+        backlog = await self._run.compute(prepare, list(items))
+        if len(backlog.requests) > 1:  # The board takes all of one request or nothing.
+            await check_backlog(self, backlog, needs_room=not wait)
         total = Posted()
-        for body in await self._run.compute(batches, list(items)):
-            answer = await self._send(post("items", **body))
-            if answer["outcome"] != "ok":
-                raise Error(answer)
+        for body in backlog.requests:
+            try:
+                answer = await self._post_batch(Request("POST", "items", encode(body), {"lease": lease}), wait)
+            except Error as error:
+                if sent := body["backlog"]["offset"]:
+                    error.add_note(
+                        f"The board has taken {sent} of the {len(backlog.value_bytes)} items. "
+                        "Post the same list again to add the rest."
+                    )
+                raise
             total.posted += answer["posted"]
             total.existing += answer["existing"]
             total.different += answer["different"]
         return total
+
+    async def _post_batch(self, request: Request, wait: float) -> Object:
+        deadline, failures = now() + wait, 0
+        while True:
+            try:
+                answer = await self._send(request)
+            except Error as error:
+                if error.code != "limit_board_bytes" or now() >= deadline:
+                    raise
+                await self._run(asyncio.sleep(min(backoff(failures), deadline - now())))
+                failures += 1
+                continue
+            if answer["outcome"] != "ok":
+                raise Error(answer)
+            return answer
 
     @asynccontextmanager
     async def claim(
@@ -54,14 +93,18 @@ class QueueCalls(Client):
         ttl: float | None = None,
         wait: float = 0,
         takeover: bool = False,
+        max_attempts: int | None = None,
     ) -> AsyncIterator[AsyncLease]:
         """Hold a key, or the next item of a pattern, for the length of a `with` block.
 
         The block also runs if the claim was not granted, so test the lease with `if`. Leaving the
         block releases an unfinished item, or fails it after an exception. If the lease was lost
-        meanwhile, leaving raises LeaseLost.
+        meanwhile, leaving raises LeaseLost. With `max_attempts`, which needs feature level 3, the board
+        parks the item if that attempt or a later one ends without a result or a refund.
         """
-        claim = Claim(self._session, key=key, next=next, ttl_ms=millis(ttl), takeover=takeover)
+        claim = Claim(
+            self._session, key=key, next=next, ttl_ms=millis(ttl), takeover=takeover, max_attempts=max_attempts or None
+        )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
             yield leases[0] if leases else AsyncLease(claim.answer, None, self._run)
@@ -76,9 +119,20 @@ class QueueCalls(Client):
             yield await self._acquire(claim, wait)
 
     @asynccontextmanager
-    async def adopt(self, handle: str) -> AsyncIterator[AsyncLease]:
-        """Like `claim`, for a lease that the same principal got elsewhere, such as over MCP."""
-        claim = AdoptedClaim(self._session, lease=handle)
+    async def adopt(self, handle: str | None = None) -> AsyncIterator[AsyncLease]:
+        """Like `claim`, for a lease that the same principal got elsewhere, such as over MCP.
+
+        The default is the lease of the `raftboard work` or `run` that started this process. That
+        command renews it and ends it by your exit status, so leaving the block does not release it.
+        """
+        inherited = setting(None, "LEASE")
+        claim: Claim
+        if handle is not None and (handle != inherited or not inherited):
+            claim = AdoptedClaim(self._session, lease=handle)
+        elif inherited:
+            claim = BorrowedClaim(self._session, await inherited_grant(self, inherited))
+        else:
+            raise ValueError("RAFTBOARD_LEASE is not set: pass a handle, or run this program under `raftboard work`")
         async with claim.scope(self._run):
             yield (await self._acquire(claim, 0))[0]
 
@@ -103,7 +157,8 @@ class QueueCalls(Client):
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
-        fails on attempt `max_attempts` is parked.
+        fails on attempt `max_attempts` is parked, as is one whose result is too large. Without that
+        limit or one in the namespace, an item that always fails is tried for ever.
         """
 
         async def checked(lease: AsyncLease) -> Any:

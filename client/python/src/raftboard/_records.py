@@ -2,7 +2,7 @@
 
 import json
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, Self
 
@@ -62,10 +62,45 @@ class Result(Record):
     def __bool__(self) -> bool:
         return self.outcome == "ok"
 
+    @property
+    def overlap(self) -> list[str]:
+        """After a conflict in a phase, the keys that both writers changed."""
+        return list(self.json.get("overlap", ()))
+
+    @property
+    def theirs(self) -> list[str]:
+        """After a conflict or a merge in a phase, the keys that others changed."""
+        return list(self.json.get("theirs", ()))
+
+    @property
+    def missing(self) -> list[str]:
+        """The expected keys that keep a phase from being completed."""
+        return list(self.json.get("missing", ()))
+
+    @property
+    def conflict_id(self) -> str:
+        """After an escalation, the id that `settle_conflict` takes."""
+        return str(self.json.get("field", "")) if self.outcome == "escalated" else ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Invalidation(Record):
+    """Who marked a record as wrong, and why."""
+
+    by: str
+    time: str
+    rev: int
+    reason: str = ""
+
 
 @dataclass(frozen=True, kw_only=True)
 class Entry(Record):
-    """One version of a key."""
+    """One version of a key.
+
+    `invalidated` is set if it was marked as wrong. `rests_on_invalidated` names such records that it
+    cites, directly or through others, and `rests_on_more` says that this list is incomplete.
+    `rests_on_unknown` says that a record in between is gone, so that the board cannot tell.
+    """
 
     key: str
     value: Any = None
@@ -74,6 +109,18 @@ class Entry(Record):
     author: str
     time: str
     deleted: bool = False
+    summary: str = ""
+    source: str = ""
+    cites: list[str] = field(default_factory=list, hash=False)
+    invalidated: Invalidation | None = None
+    rests_on_invalidated: list[str] = field(default_factory=list, hash=False)
+    rests_on_more: bool = False
+    rests_on_unknown: bool = False
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        entry = super().parse(members)
+        return replace(entry, invalidated=Invalidation.parse(members["invalidated"])) if entry.invalidated else entry
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -111,3 +158,87 @@ class Phase(Record):
     status: str
     version: int
     data: Object = field(default_factory=dict)
+    owner: str = ""
+    locked_by: str = ""
+    dependencies: list[str] = field(default_factory=list)
+    stale_inputs: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class ConflictCheck(Record):
+    """Whether a write to a phase would conflict, and the strategy that is `suggested` for it."""
+
+    conflict: bool
+    version_current: int
+    modified_by: str
+    theirs: list[str]
+    overlap: list[str]
+    mergeable: bool
+    suggested: str
+    not_ready: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class PhaseConflict(Record):
+    """An escalated conflict. `local` and `current` are None for a caller who may not read the phase."""
+
+    id: str
+    phase: str
+    base_version: int
+    current_version: int
+    overlap: list[str]
+    raised_by: str
+    time: str
+    local: Object | None = None
+    current: Object | None = None
+    resolution: str = ""
+    resolved_by: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class AuditRecord(Record):
+    """One command on a phase, which may have been refused."""
+
+    number: int
+    timestamp: str
+    agent: str
+    phase: str
+    operation: str
+    status: str
+    version_before: int
+    version_after: int
+    keys_modified: list[str]
+    conflict_detected: bool
+    strategy: str = ""
+    reason: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Need(Record):
+    """A prerequisite of an item. `get(result_ref)` reads its result, unless it was `purged`."""
+
+    key: str
+    result_ref: str = ""
+    purged: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Attempt(Record):
+    """An earlier grant of an item. `get` reads each of `partial_refs`, the work that it left."""
+
+    owner: str
+    generation: int
+    ended_by: str
+    reason: str = ""
+    partial_refs: list[str] = field(default_factory=list)
+
+
+@dataclass(frozen=True, kw_only=True)
+class SharedFile(Record):
+    """One version of a shared file. `path` is "" if the version was asked for by its number."""
+
+    id: str
+    version: int
+    author: str
+    path: str = ""
+    text: str = ""

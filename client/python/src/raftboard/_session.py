@@ -6,23 +6,38 @@ import ssl
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urlencode
+from weakref import WeakValueDictionary
 
 from ._config import Config, check_header, read_token
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
-from ._errors import Error, NotDone, UnknownOutcome, refusal
-from ._http import Node, NotANode, Response
+from ._errors import Error, NotDone, NotFound, UnknownOutcome, refusal
+from ._http import ClientRefused, Node, NotANode, Response
 from ._lanes import Lane
 from ._records import Object, decode, encode, given
+
+if TYPE_CHECKING:
+    from ._holding import Hold
 
 FIRST_TRY = 2.0  # Doubles after each try that runs out of time.
 MAX_IN_FLIGHT = 64
 MAX_BODY_BYTES = 4 << 20
 LANES_PER_REQUEST = 256
+AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
+RENEST_TIME = 60.0
 
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
+
+
+class Throttled(OSError):
+    """A proxy turned the request away for now, without passing it on."""
+
+    def __init__(self, response: Response) -> None:
+        super().__init__(f"a proxy answered 429 {response.body[:100]!r}")
+        seconds = response.headers.get("retry-after", "")
+        self.retry_after = float(seconds) if seconds.isdecimal() else 0
 
 
 @dataclass(frozen=True)
@@ -56,7 +71,10 @@ class Session:
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self.phases_read: dict[str, int] = {}
+        self.holds: WeakValueDictionary[tuple[str, int], Hold] = WeakValueDictionary()  # By key and generation.
         self._has_loop = False
+        self._parent_loop = ""
+        self._nested_until = 0.0
         self._lanes: list[Lane] = []
         self._cleanups: set[Future[None]] = set()
         self._answered = 0.0
@@ -68,6 +86,8 @@ class Session:
         if len(request.body) > MAX_BODY_BYTES:  # A node would hang up, which looks like a lost answer.
             raise Error.make("too_large", f"the request is larger than {MAX_BODY_BYTES} bytes", "send less at once")
         self._has_loop |= request.as_agent
+        if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
+            await self._nest()
         began = now()
         async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
             # Time in the queue counts only while the cluster answers nobody.
@@ -80,6 +100,23 @@ class Session:
         if "code" in answer:
             raise refusal(answer)
         return answer
+
+    async def _nest(self) -> None:
+        """Keep the agent's loop open under its parent's. A node would open a missing one without a parent."""
+
+        async def open_loop(agent: str, parent: str | None = None) -> str:
+            request = post("loops", nonce=agent, label=agent, ttl_ms=AGENT_TTL_MS, parent=parent)
+            return str((await self.send(request))["loop"])
+
+        began = now()
+        # Opening the parent's loop also renews it, and a subagent must not keep a lost parent alive.
+        self._parent_loop = self._parent_loop or await open_loop(self.config.parent_agent)
+        try:
+            await open_loop(self.agent, self._parent_loop)
+        except NotFound:
+            self._parent_loop = await open_loop(self.config.parent_agent)
+            await open_loop(self.agent, self._parent_loop)
+        self._nested_until = began + RENEST_TIME
 
     async def _send_in_lane(self, request: Request, deadline: float) -> Object:
         lane = self._lanes.pop() if self._lanes else Lane()
@@ -121,7 +158,7 @@ class Session:
                 for cleanup in self._cleanups.copy():
                     await linger(cleanup, None)
                 if self._has_loop and not self.config.agent:
-                    self._has_loop = False
+                    self._has_loop, self._nested_until = False, 0
                     own = await self.send(post("loops", nonce=self.agent))
                     await self.send(Request("DELETE", f"loops/{own['loop']}"))
                 names = [lane.name for lane in self._lanes if lane.crowded and not lane.unanswered]
@@ -170,6 +207,8 @@ class Call:
             except OSError as error:
                 self.causes[node], answer = error, {}
                 timeouts += isinstance(error, TimeoutError)
+                if pause and isinstance(error, Throttled):
+                    pause += error.retry_after
                 session.move_on(node)
             else:
                 code = answer.get("code")
@@ -182,7 +221,7 @@ class Call:
                     pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
                 elif code in ("unavailable", "read_timeout", "slow_reader"):
                     session.move_on(node)
-                elif self.in_doubt and code in _HIDES_EARLIER_TRIES:
+                elif self.in_doubt and (code in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"):
                     break
                 else:
                     return answer
@@ -201,7 +240,7 @@ class Call:
     async def _try(self, node: Node, patience: float) -> Object:
         request, credentials = self.request, self.session.credentials()
         async with asyncio.timeout(patience):
-            connection = await node.connect()
+            connection = await node.connect_accepted()
         self.unanswered += 1
         sent = now()
         try:
@@ -209,7 +248,7 @@ class Call:
             async with asyncio.timeout(patience + request.wait):
                 response = await (first(exchange, node.raise_when_hung(credentials)) if request.wait else exchange)
             answer = _decode(response)
-        except NotANode:
+        except (NotANode, ClientRefused, Throttled):
             self.unanswered -= 1
             raise
         finally:
@@ -224,7 +263,8 @@ class Call:
         return answer
 
     def _misconfigured(self) -> bool:
-        return all(isinstance(self.causes.get(node), ssl.SSLError | NotANode) for node in self.session.nodes)
+        lasting = ssl.SSLError | NotANode | ClientRefused
+        return all(isinstance(self.causes.get(node), lasting) for node in self.session.nodes)
 
     def _failure(self) -> Error:
         causes = [f"{node.url.geturl()}: {str(cause) or 'no answer'}" for node, cause in self.causes.items()]
@@ -232,9 +272,13 @@ class Call:
         if self.in_doubt:
             hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
             return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
-        step = (
-            "check url, cacert and server_name" if self._misconfigured() else "check that the nodes run, and repeat it"
-        )
+        step = "check that the nodes run, and repeat it"
+        if any(isinstance(cause, ClientRefused) for cause in self.causes.values()):
+            step = "check that cert has not expired, and that an authority which the nodes trust has issued it"
+        elif any(isinstance(cause, Throttled) for cause in self.causes.values()):
+            step = "send less, or raise the proxy's rate limit"
+        elif self._misconfigured():
+            step = "check url, cacert and server_name"
         return NotDone.make("unavailable", message, f"nothing was done: {step}")
 
 
@@ -246,6 +290,11 @@ def _decode(response: Response) -> Object:
             response.status == 200 or (is_problem and answer.keys() & {"code", "outcome"})
         ):
             return answer
-    # A proxy that answers 5xx may have passed the request on.
-    failure = NotANode if 300 <= response.status < 500 else ConnectionError
+    if response.status == 429:
+        raise Throttled(response)
+    if response.status == 413:
+        message, hint = "a proxy refused the request as too large", "raise the proxy's limit on request bodies to 4 MiB"
+        return {"code": "too_large", "status": 413, "field": "proxy", "message": message, "hint": hint}
+    # A proxy that answers 5xx may have passed the request on, and some answer 408 after they have.
+    failure = NotANode if 300 <= response.status < 500 and response.status != 408 else ConnectionError
     raise failure(f"unexpected answer {response.status} {response.body[:100]!r}")

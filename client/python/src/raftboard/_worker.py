@@ -1,15 +1,17 @@
 """The worker loop."""
 
 import asyncio
+import concurrent.futures
 import threading
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from ._causes import is_clean_exit, is_interruption, is_stray_cancellation
 from ._client import Client
-from ._engine import backoff, first, log, now
+from ._engine import PARTING_TIME, backoff, first, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import MAX_WAIT, ChainedClaim, Claim, with_reason
 from ._lease import AsyncLease
@@ -18,6 +20,8 @@ from ._session import Request, get
 
 STOP_POLL = 0.1
 COUNT_EVERY = 0.5
+WARN_AT_ATTEMPT = 3
+RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 
 class StopWork(Exception):
@@ -49,6 +53,22 @@ def _passes(error: Error) -> bool:
     return isinstance(error, Unavailable | RateLimited) or error.code == "limit_leases"
 
 
+def _refuses_limit(error: Error) -> bool:
+    """Below feature level 3 a claim cannot carry max_attempts, and older nodes do not know the field."""
+    unknown = error.code == "bad_request" and "max_attempts" in f"{error.json.get('field')} {error.message}"
+    return unknown or error.code == "not_active"
+
+
+def _some(keys: Iterable[str]) -> str:
+    names = sorted(keys)
+    return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
+
+
+def _ends_worker(error: BaseException) -> bool:
+    """sys.exit(2) reports that a job has failed. sys.exit(0) and unknown BaseExceptions ask for more."""
+    return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError)
+
+
 @dataclass
 class Worker:
     client: Client
@@ -63,6 +83,9 @@ class Worker:
     def __post_init__(self) -> None:
         self._stopped = False
         self._error: BaseException | None = None
+        self._interrupted = self._warned = False
+        self._offer_limit_at = 0.0
+        self._working: dict[Claim, str] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
         self._counting = threading.Lock()
         self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
@@ -71,13 +94,37 @@ class Worker:
     def _stopping(self) -> bool:
         return self._stopped or (self.stop is not None and self.stop.is_set())
 
+    @property
+    def _offers_limit(self) -> bool:
+        return bool(self.max_attempts) and now() >= self._offer_limit_at
+
     async def run(self, concurrency: int) -> WorkSummary:
         if concurrency < 1:
             raise ValueError("concurrency must be 1 or more")
-        await self.client._run.parallel(concurrency, self._slot)
+        try:
+            await self.client._run.parallel(concurrency, self._slot, self._interrupt)
+        except BaseException as error:
+            self._abandon(error)
+            raise
         if self._error:
             raise self._error
         return WorkSummary(**self._counts)
+
+    def _interrupt(self, error: BaseException) -> None:
+        """The first Ctrl-C lets the other threads finish their items, and the second ends the wait for them."""
+        if self._interrupted:
+            raise error
+        self._stopped = self._interrupted = True
+        self._error = error
+        if keys := _some(self._working.copy().values()):
+            log.warning("the worker stops once it has finished %s: press Ctrl-C again to give up that work", keys)
+
+    def _abandon(self, cause: BaseException) -> None:
+        self._stopped = True
+        if working := self._working.copy():
+            closing = [claim.session.clean_up(claim.abandon(cause)) for claim in working]
+            log.warning("the worker gives back %s", _some(working.values()))
+            concurrent.futures.wait(closing, PARTING_TIME)
 
     async def _slot(self) -> None:
         failures = 0
@@ -103,16 +150,24 @@ class Worker:
     async def _series(self) -> None:
         """Claim an item, and work for as long as each completion brings another."""
         run = self.client._run
-        claim = ChainedClaim(self.client._session, next=self.pattern, ttl_ms=millis(self.ttl))
+        limit = self.max_attempts if self._offers_limit else None
+        claim = ChainedClaim(self.client._session, next=self.pattern, ttl_ms=millis(self.ttl), max_attempts=limit)
         async with claim.scope(run):  # It refunds an attempt that `_attempt` did not end.
-            await run(self._acquire(claim))
+            try:
+                await run(self._acquire(claim))
+            except Error as error:
+                if not (limit and _refuses_limit(error)):
+                    raise
+                self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
             while claim.holds and not self._stopping:
                 hold = claim.holds[0]
+                self._working[claim] = hold.grant["key"]
                 try:
                     await self._attempt(claim, AsyncLease(hold.grant, hold, run))
                 finally:
+                    del self._working[claim]
                     with self._counting:
-                        self._counts[hold.ended or "lost"] += 1
+                        self._counts[hold.ended or hold.ended_elsewhere or "lost"] += 1
                 if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
                     return
                 await run(claim.holds[0].start())
@@ -151,15 +206,25 @@ class Worker:
         except StopWork:
             self._stopped = True
             raise
-        except Exception as error:
-            return await self._fail(lease, error)
+        except BaseException as error:
+            if is_interruption(error) and not is_stray_cancellation(error):
+                raise
+            if not _ends_worker(error):
+                return await self._fail(lease, error)
+            self._stopped = True
+            with suppress(Error):  # The caller must get its own exception.
+                await self._fail(lease, error)
+            raise
         try:
             if not lease._held.ended:
                 await self._complete(claim, lease, result)
         except (TypeError, ValueError, RecursionError) as error:  # The result is not JSON.
             await self._fail(lease, error)
+        except LeaseLost:
+            if not lease._held.ended_elsewhere:
+                raise
         except Error as error:
-            if _passes(error) or isinstance(error, LeaseLost) or error.code == "limit_board_bytes":
+            if _passes(error) or error.code == "limit_board_bytes":
                 raise
             await self._fail(lease, error)
 
@@ -168,7 +233,8 @@ class Worker:
         key, failures = None, 0
         while True:
             if key is None:  # A repeat under the same key needs the same body.
-                body = encode({"result": result} | ({} if self._stopping else given(**claim.body)))
+                last = self._stopping or (self._offers_limit and not claim.body["max_attempts"])
+                body = encode({"result": result} | ({} if last else given(**claim.body)))
             try:
                 request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
                 await self.client._run(claim.complete(request))
@@ -181,10 +247,31 @@ class Worker:
                 await self._pause(error, failures)
                 failures += 1
 
-    async def _fail(self, lease: AsyncLease, error: Exception) -> None:
-        lease.check()
-        log.warning("attempt %d at %s failed", lease.attempt, lease.key, exc_info=error)
-        if not lease._held.ended:
-            park = bool(self.max_attempts and lease.attempt >= self.max_attempts)
+    async def _fail(self, lease: AsyncLease, error: BaseException) -> None:
+        async def send(park: bool) -> None:
             delay = None if park else self.retry_after
             await with_reason(error, lambda shown: lease.fail(shown, retry_after=delay, park=park))
+
+        lease.check()
+        if lease._held.ended and is_clean_exit(error):
+            return
+        log.warning("attempt %d at %s failed", lease.attempt, lease.key, exc_info=error)
+        if lease._held.ended:
+            return
+        if error is lease._held.oversized:  # Another attempt would compute the same result.
+            try:
+                await send(park=True)
+                log.warning("%s is parked: raise max_value_bytes or return less, and then unpark it", lease.key)
+                return
+            except Error as refusal:
+                if refusal.code != "not_active":  # Feature level 1 cannot park.
+                    raise
+        await send(park=bool(self.max_attempts and lease.attempt >= self.max_attempts))
+        if not self.max_attempts and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
+            self._warned = True
+            log.warning(
+                "%s has failed on attempt %d, and is tried for ever unless its namespace has a limit: "
+                "pass max_attempts to work, so that it parks such items",
+                lease.key,
+                lease.attempt,
+            )

@@ -3,6 +3,7 @@
 import hashlib
 import operator
 import re
+import warnings
 from collections.abc import Iterable
 from datetime import UTC, datetime
 from typing import Any
@@ -162,8 +163,8 @@ def _stored(op: PutOp, old: Entry | None) -> Object:
 def _check_supported(op: Op) -> None:
     if not isinstance(op, GetOp | PutOp | SearchOp | ListNamespacesOp):
         raise NotImplementedError(f"RaftboardStore does not know the operation {type(op).__name__}")
-    if (isinstance(op, SearchOp) and op.query) or (isinstance(op, PutOp) and op.index):
-        raise NotImplementedError("RaftboardStore has no semantic search: use filter instead of query and index")
+    if isinstance(op, SearchOp) and op.query:  # BaseStore says that a store without an index ignores it.
+        warnings.warn("RaftboardStore has no semantic search, and ignores query: use filter instead", stacklevel=1)
     if isinstance(op, PutOp) and op.ttl is not None:
         raise NotImplementedError("RaftboardStore does not expire items: leave out ttl, and delete them")
 

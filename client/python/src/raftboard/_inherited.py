@@ -1,0 +1,45 @@
+"""Finds the item of the `raftboard work` or `run` that started this process."""
+
+from pathlib import Path
+
+from ._client import Client
+from ._config import setting
+from ._records import Object
+from ._session import get
+
+
+async def inherited_grant(client: Client, handle: str) -> Object:
+    """Return what the answer to the worker's claim said. Claiming again could be granted a new lease."""
+    key = setting(None, "KEY")
+    rows = (await client._send(get("claims", pattern=key, limit=1)))["claims"]
+    record = rows[0] if rows else {}  # The first heartbeat reports a lease that has ended.
+    needs = setting(None, "NEEDS_FILE")
+    grant = {
+        "outcome": "ok",
+        "lease": handle,
+        "key": key,
+        "generation": int(setting(None, "GENERATION")),
+        "attempt": int(setting(None, "ATTEMPT")),
+        "ttl_ms": record.get("ttl_ms", 0),
+        "previous": record.get("previous", []),
+        "needs": [_need(line) for line in Path(needs).read_text().splitlines()] if needs else [],
+    }
+    return grant | await _input(client, key) if record.get("posted") else grant
+
+
+def _need(line: str) -> Object:
+    key, _, result_ref = line.partition("\t")
+    return {"key": key, "result_ref": result_ref}
+
+
+async def _input(client: Client, key: str) -> Object:
+    """The input is the newest version that no holder wrote."""
+    before = None
+    while True:
+        page = await client._send(get(f"history/{key}", before_version=before, limit=8))
+        for row in page["versions"]:
+            if "generation" not in row and "value" in row:
+                return {"input": row["value"]}
+            before = row["version"]
+        if not page["has_more"]:
+            return {"input_gone": True}

@@ -1,0 +1,125 @@
+"""Finds what the board would refuse in the middle of a list of items, before any of it is posted."""
+
+import re
+from collections.abc import AsyncIterator
+from contextlib import suppress
+
+from ._backlog import Backlog
+from ._client import Client
+from ._engine import log
+from ._errors import Error, Forbidden
+from ._records import Object
+from ._session import get
+
+# What the board counts beside the texts, as in fsm/state/limits.go.
+ENTRY_BYTES = 128
+LEASE_BYTES = 256
+NEED_BYTES = 64
+
+COMFORTABLE = 0.8  # A list that takes more of the room leaves little for its results.
+NOTHING_POSTED = "so nothing was posted"
+
+
+async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -> None:
+    board = await client._send(get(f"/v1/boards/{client._config.board}"))
+    await client._run.compute(_check_items, backlog, board)
+    if needs_room:
+        await _check_room(client, backlog, board)
+
+
+def _check_items(backlog: Backlog, board: Object) -> None:
+    namespaces = [(_compile(namespace["pattern"]), namespace) for namespace in board["namespaces"]]
+    for key, size in backlog.value_bytes.items():
+        namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)
+        if not namespace or namespace["mode"] != "leased":
+            leased = ", ".join(each["pattern"] for _, each in namespaces if each["mode"] == "leased") or "none"
+            raise Error.make(
+                "wrong_mode" if namespace else "undeclared_namespace",
+                f"{key} is in no leased namespace of the board, {NOTHING_POSTED}",
+                f"use keys in a leased namespace ({leased}), or add one: see `raftboard board settings --help`",
+                key=key,
+            )
+        if size > (limit := namespace.get("max_value_bytes") or board["max_value_bytes"]):
+            raise Error.make(
+                "too_large",
+                f"the value of {key} has {size} bytes and the limit is {limit}, {NOTHING_POSTED}",
+                "post a reference to the data instead, or raise max_value_bytes with `raftboard board settings`",
+                key=key,
+                got=size,
+                limit=limit,
+            )
+
+
+def _compile(pattern: str) -> re.Pattern[str]:
+    return re.compile(re.escape(pattern).replace(r"\*\*", ".+").replace(r"\*", "[^/]*"))
+
+
+async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
+    author = client._config.name or (await client._send(get("/v1/whoami")))["principal"]
+    sizes = {
+        row["key"]: _item_bytes(row, backlog.value_bytes[row["key"]], author)
+        for body in backlog.requests
+        for row in body["items"]
+    }
+    room = board.get("room") or {"board_bytes": max(0, board["max_board_bytes"] - board["bytes"])}
+    if all(need <= COMFORTABLE * left for _, need, left in _demands(sizes, room)):
+        return
+    # Items that exist need no room, and a full board drops old versions. Only the current ones are sure to stay.
+    stays = 0
+    leased = [_compile(namespace["pattern"]) for namespace in board["namespaces"] if namespace["mode"] == "leased"]
+    async for row in _listing(client):
+        stays += ENTRY_BYTES + len(row["key"]) + len(row["author"]) + row["bytes"]
+        stays += LEASE_BYTES * any(pattern.fullmatch(row["key"]) for pattern in leased)
+        sizes.pop(row["key"], None)
+    if not (shortage := _shortage(sizes, room, max(0, board["bytes"] - stays))):
+        return _warn_if_tight(sizes, room)
+    setting, need, left = shortage
+    if setting == "memory_budget":
+        where, command = "the cluster's memory budget", "raftboard node settings memory_budget=SIZE"
+    else:
+        where, command = "the board", f"raftboard board settings -b {board['board']} max_board_bytes=SIZE"
+    raise Error.make(
+        "limit_board_bytes",
+        f"the new items take {need:,} bytes and {where} has room for {left:,}, {NOTHING_POSTED}",
+        f"raise the limit with `{command}`, or purge finished items; with keep_done, which deletes results, "
+        "and running workers, post_all(items, wait=600) posts as room appears",
+        field=setting,
+        got=need,
+        limit=left,
+    )
+
+
+async def _listing(client: Client) -> AsyncIterator[Object]:
+    with suppress(Forbidden):  # With a token for some keys only, the list is compared with an empty board.
+        async for row in client._rows(get("keys", pattern="**", limit=1000), "keys"):
+            yield row
+
+
+def _item_bytes(row: Object, value_bytes: int, author: str) -> int:
+    needs = sum(NEED_BYTES + len(need) for need in row.get("needs", ()))
+    return ENTRY_BYTES + LEASE_BYTES + len(row["key"]) + len(author) + value_bytes + needs
+
+
+def _demands(sizes: dict[str, int], room: Object) -> list[tuple[str, int, int]]:
+    """For each limit, return its setting, the bytes that the items take and the bytes that are left."""
+    need = sum(sizes.values())
+    demands = [("max_board_bytes", need, room["board_bytes"])]
+    if "budget_bytes" in room:
+        demands.append(("memory_budget", need + len(sizes) * room["item_bytes"], room["budget_bytes"]))
+    return demands
+
+
+def _shortage(sizes: dict[str, int], room: Object, history_bytes: int) -> tuple[str, int, int] | None:
+    for setting, need, left in _demands(sizes, room):
+        if setting == "max_board_bytes":
+            left += history_bytes
+        if need > left:
+            return setting, need, left
+    return None
+
+
+def _warn_if_tight(sizes: dict[str, int], room: Object) -> None:
+    for setting, need, left in _demands(sizes, room):
+        if need > COMFORTABLE * left:
+            message = "the items take %d of the %d bytes that are left under %s: raise it, or their results may not fit"
+            log.warning(message, need, left, setting)

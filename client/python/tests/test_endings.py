@@ -1,0 +1,191 @@
+"""The ways in which an attempt ends, and which of them count."""
+
+import asyncio
+import signal
+import sys
+import threading
+
+import pytest
+
+import raftboard
+from raftboard import Item, LeaseLost
+
+
+def record(board, key="claims/a"):
+    return board.get(key).json["lease"]
+
+
+def work(options, function, *, blocking, **arguments):
+    async def awaitable(lease):
+        return function(lease)
+
+    if blocking:
+        return raftboard.Board(**options).work("claims/*", function, until_empty=True, **arguments)
+    return asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", awaitable, until_empty=True, **arguments))
+
+
+@pytest.mark.parametrize("blocking", [True, False])
+@pytest.mark.parametrize("error", [SystemExit(2), SystemExit("no such model"), asyncio.CancelledError()])
+def test_a_job_that_exits_has_failed_and_the_other_items_run(board, options, error, blocking):
+    def job(lease):
+        if lease.key == "claims/a":
+            raise error
+
+    board.post_all([Item("claims/a", 1), Item("claims/b", 2)])
+    with pytest.raises(raftboard.Stuck):
+        work(options, job, blocking=blocking, max_attempts=2, retry_after=0)
+    assert (record(board)["status"], record(board)["attempts"]) == ("parked", 2)
+    assert type(error).__name__ in record(board)["reason"]
+    assert record(board, "claims/b")["status"] == "done"
+
+
+class Panic(BaseException):
+    pass
+
+
+@pytest.mark.parametrize("error", [SystemExit(0), Panic()])
+def test_an_exit_that_ends_the_worker_still_counts_as_an_attempt(board, options, error):
+    def job(lease):
+        raise error
+
+    board.post("claims/a", 1)
+    with pytest.raises(type(error)):
+        work(options, job, blocking=True)
+    assert (record(board)["ended_by"], record(board)["attempts"]) == ("failed", 1)
+
+
+@pytest.mark.parametrize(("status", "ended_by"), [(2, "failed"), (0, "released")])
+def test_an_exit_inside_a_claim_counts_as_an_attempt(board, status, ended_by):
+    board.post("claims/a", 1)
+    with pytest.raises(SystemExit), board.claim("claims/a"):
+        sys.exit(status)
+    board.close()
+    assert (record(board)["ended_by"], record(board)["attempts"]) == (ended_by, 1)
+
+
+@pytest.mark.parametrize("handler", [lambda *_: sys.exit(143), lambda number, frame: sys.exit(0)])
+def test_an_exit_from_a_signal_handler_stops_the_worker_and_costs_no_attempt(board, handler):
+    board.post("claims/a", 1)
+    before = signal.signal(signal.SIGUSR1, handler)
+    try:
+        with pytest.raises(SystemExit):
+            board.work("claims/*", lambda _: signal.raise_signal(signal.SIGUSR1), until_empty=True, max_attempts=1)
+    finally:
+        signal.signal(signal.SIGUSR1, before)
+    board.close()
+    assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
+
+
+@pytest.mark.parametrize(
+    ("failures", "max_attempts", "warnings"), [(2, None, 0), (3, None, 1), (5, None, 1), (3, 9, 0)]
+)
+def test_a_worker_without_a_limit_warns_at_the_third_failure(board, caplog, failures, max_attempts, warnings):
+    board.post("claims/a", 1)
+    summary = board.work(
+        "claims/*",
+        lambda lease: 1 / (lease.attempt > failures),
+        until_empty=True,
+        retry_after=0,
+        max_attempts=max_attempts,
+    )
+    assert summary == raftboard.WorkSummary(done=1, failed=failures)
+    assert caplog.text.count("pass max_attempts") == warnings
+
+
+@pytest.mark.parametrize(
+    "job", [lambda _: "x" * 2000, lambda _: "x" * 5_000_000, lambda lease: lease.complete("x" * 2000)]
+)
+def test_a_result_above_the_limit_parks_the_item_at_once(board, configure, job):
+    configure("max_value_bytes=1024")
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Stuck):
+        board.work("claims/*", job, until_empty=True, max_attempts=3)
+    assert record(board)["attempts"] == 1
+    assert "too_large" in record(board)["reason"]
+
+
+def test_another_write_that_is_too_large_is_an_ordinary_failure(board, configure):
+    configure("max_value_bytes=1024")
+    board.post("claims/a", 1)
+    with pytest.raises(raftboard.Stuck):
+        board.work(
+            "claims/*", lambda _: board.set("draft", "x" * 2000), until_empty=True, max_attempts=2, retry_after=0
+        )
+    assert record(board)["attempts"] == 2
+
+
+@pytest.mark.parametrize(("verb", "status"), [("complete", "done"), ("fail", "ready"), ("release", "ready")])
+def test_a_txn_may_end_the_item_of_its_block(board, verb, status):
+    board.post("claims/a", 1)
+    with board.claim("claims/a") as lease:
+        ops = [{"append": {"key": "facts/a", "value": 1}}, {verb: {"key": lease.key, "generation": lease.generation}}]
+        assert not board.txn(ops, guards=[{"exists": "draft"}], lease=lease.handle)
+        assert lease.heartbeat()
+        assert board.txn(ops, lease=lease.handle)
+        assert not lease.wait_lost()
+    assert record(board)["status"] == status
+
+
+def test_a_job_may_complete_its_item_in_a_txn_or_with_a_tool(board):
+    def job(lease):
+        if lease.input == "txn":
+            board.txn([{"complete": {"key": lease.key, "generation": 1, "result": "txn"}}], lease=lease.handle)
+        else:
+            board.call_tool("bb_finish", {"lease": lease.handle, "action": "complete", "content": "tool"})
+
+    board.post_all([Item("claims/a", "txn"), Item("claims/b", "tool")])
+    assert board.work("claims/*", job, until_empty=True, max_attempts=1) == raftboard.WorkSummary(done=2)
+    with board.claim("claims/c") as lease:
+        job(lease)
+    assert [item.result for item in board.results("claims/*")] == ["txn", "tool", "tool"]
+
+
+def test_a_heartbeat_extends_the_lease_and_reports_its_loss(board):
+    board.post("claims/a", 1)
+    with pytest.raises(LeaseLost), board.claim("claims/a", ttl=60) as lease:
+        assert lease.heartbeat(extend=600)
+        assert record(board)["expires_in_ms"] > 300_000
+        board.request("POST", "items/release", {"key": "claims/a"})
+        with pytest.raises(LeaseLost):
+            lease.heartbeat()
+        assert lease.lost
+
+
+HANGING_WORKER = """
+import os, signal, threading
+signal.signal(signal.SIGINT, signal.default_int_handler)
+finish = threading.Event()
+signal.signal(signal.SIGUSR1, lambda *_: finish.set())
+
+def job(lease):
+    os.write(1, b"began\\n")
+    while not finish.wait(0.1):
+        pass
+
+board.work("claims/*", job, concurrency=3, ttl=600)
+"""
+
+
+@pytest.mark.parametrize(("second", "finished"), [(signal.SIGINT, 0), (signal.SIGUSR1, 2)])
+def test_ctrl_c_says_what_it_waits_for_and_a_second_one_gives_that_back(board, start_script, second, finished):
+    board.post_all(Item(f"claims/{n}", n) for n in range(3))
+    worker = start_script(HANGING_WORKER)
+    assert [worker.stdout.readline() for _ in range(3)] == ["began\n"] * 3
+    worker.send_signal(signal.SIGINT)
+    notice = worker.stderr.readline()
+    assert notice.count("claims/") == 2 and "Ctrl-C again" in notice
+    worker.send_signal(second)
+    assert "KeyboardInterrupt" in worker.communicate(timeout=60)[1]
+    assert board.counts("claims/*")["done"] == finished
+    assert [row["attempts"] for row in board.claims(state="free")] == [0] * (3 - finished)
+
+
+def test_an_unexpected_error_of_a_renewal_is_logged_and_tried_again(board, relay, caplog):
+    not_a_result = b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n" + b"[" * 100_000  # json raises RecursionError.
+    renewed = threading.Event()
+    with relay.board.claim("claims/a", ttl=6) as lease:
+        relay.own_answers = [not_a_result]
+        relay.on_answer = lambda request: renewed.set() or True
+        assert renewed.wait(60)
+        lease.detach()
+    assert "renewing the lease of claims/a failed unexpectedly" in caplog.text

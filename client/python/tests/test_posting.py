@@ -1,0 +1,86 @@
+"""What post_all checks before it posts, and what it does on a full board."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from cluster import Cluster
+
+import raftboard
+from raftboard import Item, Posted
+
+
+def rows(count, start=0):
+    return [Item(f"claims/{n}", "x" * 1000) for n in range(start, start + count)]
+
+
+def test_a_list_that_cannot_fit_posts_nothing_and_its_hint_helps(board, configure):
+    configure("max_board_bytes=1048576")
+    with pytest.raises(raftboard.Error, match=r"nothing was posted.*max_board_bytes=SIZE") as refused:
+        board.post_all(rows(1000))
+    assert refused.value.code == "limit_board_bytes"
+    assert list(board.keys()) == []
+    configure(f"max_board_bytes={refused.value.json['got']}")
+    assert board.post_all(rows(1000)) == Posted(1000)
+
+
+def test_items_that_exist_need_no_room(board, configure, caplog):
+    configure("max_board_bytes=1048576")
+    assert board.post_all(rows(500)) == Posted(500)
+    assert board.post_all(rows(510)) == Posted(10, 500)
+    assert not caplog.text
+    with pytest.raises(raftboard.Error, match="nothing was posted"):
+        board.post_all(rows(400, start=510))
+    assert board.post_all(rows(730)) == Posted(220, 510)
+    assert "results may not fit" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("last", "code"),
+    [
+        (Item("typo/a", 1), "undeclared_namespace"),
+        (Item("facts/a", 1), "wrong_mode"),
+        (Item("claims/z", "x" * 2047), "too_large"),
+    ],
+)
+def test_a_bad_last_item_posts_nothing(board, configure, last, code):
+    configure("max_value_bytes=2048")
+    with pytest.raises(raftboard.Error, match=f"^{code}: .*{last.key}"):
+        board.post_all([*rows(300), last])
+    assert list(board.keys()) == []
+    assert board.post_all([*rows(300), Item("claims/z", "x" * 2046)]) == Posted(301)
+
+
+def test_with_wait_a_list_is_posted_as_room_appears(board, bob, configure):
+    configure("max_board_bytes=1048576", "keep_done=1")
+    items, finished = [Item(f"claims/{n}", "x" * 50_000) for n in range(40)], set()
+    with pytest.raises(raftboard.Error, match=r"has taken \d+ of the 40 items"):
+        board.post_all(items, wait=0.01)
+    with ThreadPoolExecutor() as pool:
+        posting = pool.submit(board.post_all, items, wait=120)
+        for _ in items:
+            with bob.claim(next="claims/*", wait=120) as lease:
+                finished.add(lease.complete().key)
+    assert posting.result().posted + posting.result().existing == 40
+    assert finished == {item.key for item in items}
+
+
+def test_a_token_for_some_keys_can_post_a_long_list(binary, tmp_path):
+    with Cluster(binary, tmp_path, size=1) as node:
+        node.command("board", "create", "small")
+        node.command("board", "settings", "-b", "small", "max_board_bytes=1048576")
+        token = node.token("poster", "--keys=claims/*")
+        with raftboard.Board(node.urls, board="small", token=token, cacert=node.cacert, timeout=60) as board:
+            with pytest.raises(raftboard.Error, match="nothing was posted"):
+                board.post_all(rows(1000))
+            assert board.post_all(rows(700)) == Posted(700)
+
+
+def test_items_are_posted_under_a_lease_only_while_it_is_held(board):
+    with board.claim("claims/parent") as lease:
+        assert board.post("claims/child", 1, priority=0, lease=lease.handle)
+        assert board.post_all(rows(300), lease=lease.handle) == Posted(300)
+    with pytest.raises(raftboard.LeaseLost):
+        board.post("claims/late", 1, lease=lease.handle)
+    with pytest.raises(raftboard.LeaseLost):
+        board.post_all([Item("claims/late", 1)], lease=lease.handle)
+    assert board.get("claims/late") is None
