@@ -41,6 +41,9 @@ func (w *worker) settle(lease *Lease, err error) Attempt {
 		w.stop(err)
 		return w.giveBack(lease, err)
 	case errors.Is(context.Cause(lease.Context()), ErrLost):
+		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
+			return w.lookUp(lease, err) // a renewal found it ended, perhaps by a process that the function started
+		}
 		return lease.attemptWith(AttemptLost, err)
 	case w.working.Err() != nil:
 		return w.giveBack(lease, ErrAborted)
@@ -56,6 +59,9 @@ func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
 // worker drains, the same command claims the next item. If that claim is refused, the slot's own next
 // claim meets the refusal again and deals with it.
 func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ Attempt, next *Lease) {
+	if err := checkResultSize(done.Result); err != nil {
+		return w.notCompleted(lease, err), nil
+	}
 	err := w.insist(lease, func(ctx context.Context) (res *boardpb.Result, err error) {
 		if w.claiming.Err() != nil {
 			return lease.Complete(ctx, done.Result, done.ResultsKey)
@@ -79,12 +85,17 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 		return w.giveBack(lease, err)
 	}
 	w.report(err)
+	if refused, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrTooLarge) {
+		return w.fail(lease, resultTooLarge(lease, refused))
+	}
 	return w.fail(lease, fmt.Errorf("the board refused the result: %w", err))
 }
 
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	var notParked error
-	if w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts {
+	_, permanent := errors.AsType[permanentError](cause)
+	last := w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
+	if last || permanent {
 		notParked = w.insistWithReason(lease, cause, lease.Park)
 		if notParked == nil {
 			return lease.attemptWith(AttemptParked, cause)
@@ -99,7 +110,8 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	if w.record(lease).GetState() == boardpb.LeaseState_LEASE_STATE_PARKED { // by the namespace's max_attempts
 		return lease.attemptWith(AttemptParked, cause)
 	}
-	if errors.Is(notParked, ErrNotActive) {
+	w.warnOfEndlessRetries(lease)
+	if last && errors.Is(notParked, ErrNotActive) {
 		err := &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: lease.Key(),
 			Message: fmt.Sprintf("%s has used up its attempts, and a worker cannot park it below feature level 2", lease.Key()),
 			Hint:    "set max_attempts on its namespace, or raise the cluster's feature level"}}
@@ -162,13 +174,17 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 		if p.Generation != lease.Generation() {
 			continue
 		}
+		parked := record.State == boardpb.LeaseState_LEASE_STATE_PARKED && record.Generation == p.Generation
 		switch p.EndedBy {
 		case boardpb.EndedBy_ENDED_BY_COMPLETED:
 			return lease.attemptWith(AttemptDone, nil)
 		case boardpb.EndedBy_ENDED_BY_RELEASED:
+			if parked {
+				return lease.attemptWith(AttemptParked, errors.New(record.Reason))
+			}
 			return lease.attemptWith(AttemptGivenBack, nil)
 		case boardpb.EndedBy_ENDED_BY_FAILED:
-			if record.State == boardpb.LeaseState_LEASE_STATE_PARKED {
+			if parked {
 				return lease.attemptWith(AttemptParked, errors.New(p.Reason))
 			}
 			return lease.attemptWith(AttemptFailed, errors.New(p.Reason))

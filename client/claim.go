@@ -16,6 +16,10 @@ type ClaimOptions struct {
 	After    uint64        // ClaimNext: continue behind this queue position
 	Timeout  time.Duration // bounds the call; 0: Config.Timeout, or the deadline of ctx
 	Wait     time.Duration // how long to wait for what others hold, or for an item; at most MaxWait; 0: not at all
+
+	// MaxAttempts makes the board park the item if Lease.Attempt is at least this and the lease ends without a
+	// completion or a refund. 0 is no limit. Below feature level 3, a claim with a limit returns ErrNotActive.
+	MaxAttempts uint32
 }
 
 // Claim asks for the lease of a key. Granted, it returns a *Lease that is kept alive;
@@ -31,7 +35,7 @@ type ClaimOptions struct {
 // ctx ends while the claim's outcome is unknown, the client finds out and gives a grant
 // back that nobody awaits.
 func (l *Loop) Claim(ctx context.Context, key string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
-	op := &boardpb.Claim{Key: key, DurationMs: millis(opts.Duration), Takeover: opts.Takeover}
+	op := &boardpb.Claim{Key: key, DurationMs: millis(opts.Duration), Takeover: opts.Takeover, MaxAttempts: opts.MaxAttempts}
 	return l.claim(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}})
 }
 
@@ -43,7 +47,7 @@ func (l *Loop) ClaimAll(ctx context.Context, keys []string, opts ClaimOptions) (
 		return nil, nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "keys",
 			Message: "keys: an empty list claims nothing", Hint: "name the keys to claim"}}
 	}
-	op := &boardpb.Claim{Keys: keys, DurationMs: millis(opts.Duration), Takeover: opts.Takeover}
+	op := &boardpb.Claim{Keys: keys, DurationMs: millis(opts.Duration), Takeover: opts.Takeover, MaxAttempts: opts.MaxAttempts}
 	return l.claimAny(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}})
 }
 
@@ -53,7 +57,7 @@ func (l *Loop) ClaimAll(ctx context.Context, keys []string, opts ClaimOptions) (
 // Under WithIdempotencyKey it sends one command only. Below feature level 2 that may not reach the
 // end of a long queue: Result.Next is then set, and ClaimOptions.After continues there.
 func (l *Loop) ClaimNext(ctx context.Context, pattern string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
-	op := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), After: opts.After}
+	op := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), After: opts.After, MaxAttempts: opts.MaxAttempts}
 	return l.claim(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
 }
 

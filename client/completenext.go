@@ -16,6 +16,8 @@ const combineAgainAfter = time.Minute
 type NextOptions struct {
 	Duration time.Duration // of the next lease; 0: the namespace's default
 	Timeout  time.Duration // bounds the call; 0: Config.Timeout, or the deadline of ctx
+
+	MaxAttempts uint32 // of the next item, as in ClaimOptions
 }
 
 // CompleteAndClaimNext is Complete and then Loop.ClaimNext, in one commit. The claim does not wait, and
@@ -36,7 +38,7 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 		ctx, cancel = context.WithTimeout(ctx, opts.Timeout)
 		defer cancel()
 	}
-	claim := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration)}
+	claim := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), MaxAttempts: opts.MaxAttempts}
 	next, res, err := l.completeWith(ctx, work, done, claim)
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || len(res.Results) > 0 {
 		return next, res, err
@@ -63,7 +65,9 @@ func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardp
 		if ownKey || !errors.Is(err, ErrNotActive) && !errors.Is(err, ErrLimitKeys) {
 			return next, res, err
 		}
-		b.notCombined.Store(new(time.Now()))
+		if claim.MaxAttempts == 0 || errors.Is(err, ErrLimitKeys) { // else the cluster may only have refused the limit
+			b.notCombined.Store(new(time.Now()))
+		}
 	}
 	res, err = l.Complete(ctx, done.Result, done.ResultsKey)
 	return nil, res, err

@@ -26,7 +26,8 @@ type WorkOptions struct {
 	// that can still succeed. If parked items remain, or items that need them, Work returns a *StuckError.
 	UntilEmpty bool
 	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
-	// namespace's max_attempts parks items.
+	// namespace's max_attempts parks items. From feature level 3 on, the board also parks the item
+	// if that attempt ends in another way, such as by the death of this process.
 	MaxAttempts uint32
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
@@ -65,11 +66,13 @@ const partingTime = 3 * time.Second
 
 // Work works on items until ctx ends: it waits for the next item, runs fn, and completes the item
 // with what fn returns, or fails it with fn's error. A result that the board does not accept fails
-// the item too. From feature level 2 on, each completion claims the next item in the same commit.
+// the item too, and one that is too large parks it, as a Permanent error does.
+// From feature level 2 on, each completion claims the next item in the same commit.
 //
 // The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
 // loops and returns nil. fn's own context ends only when its lease is lost or the work is aborted;
-// fn should then return. A panic of fn is not recovered.
+// fn should then return. If fn panics or calls runtime.Goexit, its attempt fails and the worker stops.
+// The panic is not recovered.
 //
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
@@ -127,6 +130,8 @@ type worker struct {
 	stopClaiming context.CancelFunc
 	working      context.Context // ends when the work is aborted
 	unanswered   atomic.Bool     // a call after the abort got no answer in time
+
+	limitRefused atomic.Pointer[time.Time] // when the cluster last refused a claim for its attempt limit
 
 	// A board allows only so many waits, and each takes an idempotency key. So one idle slot waits on
 	// the board, and the others wait for this turn.
@@ -225,7 +230,14 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	ctx, cancel := context.WithCancelCause(lease.Context())
 	defer cancel(ErrWorkEnded)
 	defer context.AfterFunc(w.working, func() { cancel(ErrAborted) })()
+	returned := false
+	defer func() {
+		if !returned {
+			w.abandon(lease)
+		}
+	}()
 	done, err := w.fn(ctx, lease)
+	returned = true
 	if err != nil {
 		return w.settle(lease, err), nil
 	}
@@ -233,13 +245,21 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 }
 
 func (w *worker) claimOp() *boardpb.ClaimNext {
-	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration)}
+	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration), MaxAttempts: w.limitToSend()}
 }
 
 // next claims the next item, and waits for one if none is ready.
 func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
-		ans, err := loop.claimWithin(ctx, holding, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: w.claimOp()}}, wait, w.confirmTime())
+		send := func(op *boardpb.ClaimNext) (answer, error) {
+			return loop.claimWithin(ctx, holding, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}}, wait, w.confirmTime())
+		}
+		op := w.claimOp()
+		ans, err := send(op)
+		if op.MaxAttempts > 0 && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+			w.limitRefused.Store(new(time.Now()))
+			ans, err = send(w.claimOp())
+		}
 		if len(ans.leases) > 0 {
 			return w.confirm(ans.leases[0]), nil
 		}

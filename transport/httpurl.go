@@ -6,12 +6,16 @@ import (
 )
 
 // httpURL is where clients find the HTTP port, or "" if there is none. It has the host as it was configured,
-// because a certificate may have that name and not its address.
+// because a certificate may have that name and not its address. It has no host if the gRPC port is on the same one:
+// the client then keeps the name by which it reached that port.
 func (s *Server) httpURL() string {
 	if s.httpListener == nil {
 		return ""
 	}
 	host, _, _ := net.SplitHostPort(s.cfg.HTTPAddr)
+	if grpcHost, _, _ := net.SplitHostPort(s.cfg.GRPCAddr); host == grpcHost {
+		host = ""
+	}
 	_, port, _ := net.SplitHostPort(s.HTTPAddr())
 	at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port)}
 	if s.wire.Files != nil {

@@ -48,6 +48,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("ttl_ms", l.GetDurationMs())
 	o.AddSet("acquired_at", Time(l.GetAcquiredWallMs()))
 	o.Add("attempts", l.GetAttempts())
+	o.AddSet("max_attempts", l.GetMaxAttempts())
 	o.Add("posted", l.GetPosted())
 	if l.GetEndedBy() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {
 		o.Add("ended_by", EnumWord(l.GetEndedBy().String(), "ENDED_BY_"))

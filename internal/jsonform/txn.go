@@ -57,14 +57,15 @@ type (
 		Summary    string          `json:"summary"`
 	}
 	txnDelete struct {
-		Key        string `json:"key"`
-		IfVersion  uint64 `json:"if_version"`
-		Generation uint64 `json:"generation"`
+		Key        string  `json:"key"`
+		IfVersion  *uint64 `json:"if_version"`
+		Generation uint64  `json:"generation"`
 	}
 	txnClaim struct {
-		Key      string `json:"key"`
-		TTLMS    *int64 `json:"ttl_ms"`
-		Takeover bool   `json:"takeover"`
+		Key         string `json:"key"`
+		TTLMS       *int64 `json:"ttl_ms"`
+		Takeover    bool   `json:"takeover"`
+		MaxAttempts uint32 `json:"max_attempts"`
 	}
 	txnComplete struct {
 		Key        string          `json:"key"`
@@ -127,6 +128,13 @@ func (f *TxnInput) Txn() (*boardpb.Txn, *boardpb.Result) {
 				return nil, badRequest(fmt.Sprintf(`ops/%d/set/if_version must be a version or "*"`, i), txnForm)
 			}
 		}
+		if d := op.Delete; d != nil && d.IfVersion != nil {
+			if *d.IfVersion == 0 { // the board would delete any version
+				return nil, badRequest(fmt.Sprintf("ops/%d/delete/if_version is 0, and a delete cannot demand that the key is absent", i),
+					"name the version that you read, or leave if_version out")
+			}
+			out.GetDelete().IfVersion = *d.IfVersion
+		}
 		txn.Ops = append(txn.Ops, out)
 	}
 	return txn, nil
@@ -173,11 +181,10 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 			Source: w.Source, ForClaim: w.ForClaim.ref(), Cites: w.Cites, Summary: w.Summary}}, n+1
 	}
 	if d := o.Delete; d != nil {
-		out.Op, n = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, IfVersion: d.IfVersion,
-			Generation: d.Generation}}, n+1
+		out.Op, n = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, Generation: d.Generation}}, n+1
 	}
 	if c := o.Claim; c != nil {
-		out.Op, n = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover}}, n+1
+		out.Op, n = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover, MaxAttempts: c.MaxAttempts}}, n+1
 	}
 	if l := o.Release; l != nil {
 		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation}}, n+1

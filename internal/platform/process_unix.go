@@ -23,7 +23,10 @@ func OwnGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true
 func OwnSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
 // Group is a running command and everything that it starts.
-type Group struct{ Cmd *exec.Cmd }
+type Group struct {
+	Cmd    *exec.Cmd
+	member string // the id of the process that Empty last found running
+}
 
 // StartGroup starts a command with OwnGroup or OwnSession.
 func StartGroup(cmd *exec.Cmd, attr *syscall.SysProcAttr) (*Group, error) {
@@ -33,6 +36,9 @@ func StartGroup(cmd *exec.Cmd, attr *syscall.SysProcAttr) (*Group, error) {
 
 // Terminate asks the processes to end.
 func (g *Group) Terminate() { _ = syscall.Kill(-g.Cmd.Process.Pid, syscall.SIGTERM) }
+
+// Empty tells that every process has ended.
+func (g *Group) Empty() bool { return syscall.Kill(-g.Cmd.Process.Pid, 0) != nil || g.onlyZombies() }
 
 // Kill ends the processes that are left.
 func (g *Group) Kill() { KillOrphanedGroup(g.Cmd.Process.Pid) }

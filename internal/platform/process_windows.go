@@ -3,7 +3,7 @@ package platform
 import (
 	"context"
 	"os/exec"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -24,7 +24,7 @@ func OwnSession() *syscall.SysProcAttr { return OwnGroup() }
 type Group struct {
 	Cmd    *exec.Cmd
 	job    windows.Handle
-	killed sync.Once
+	closed atomic.Bool
 }
 
 // StartGroup starts a command with OwnGroup or OwnSession.
@@ -76,9 +76,26 @@ func (g *Group) Terminate() {
 	}
 }
 
+// Empty tells that every process has ended, or that the job was killed.
+func (g *Group) Empty() bool {
+	var accounting struct { // JOBOBJECT_BASIC_ACCOUNTING_INFORMATION
+		_               [4]int64
+		_, _, active, _ uint32
+	}
+	if g.closed.Load() {
+		return true
+	}
+	query := windows.NewLazySystemDLL("kernel32.dll").NewProc("QueryInformationJobObject") // Call keeps the pointer valid
+	ok, _, _ := query.Call(uintptr(g.job), windows.JobObjectBasicAccountingInformation,
+		uintptr(unsafe.Pointer(&accounting)), unsafe.Sizeof(accounting), 0)
+	return ok == 0 || accounting.active == 0
+}
+
 // Kill ends the processes that are left.
 func (g *Group) Kill() {
-	g.killed.Do(func() { _, _ = windows.TerminateJobObject(g.job, 1), windows.CloseHandle(g.job) })
+	if !g.closed.Swap(true) {
+		_, _ = windows.TerminateJobObject(g.job, 1), windows.CloseHandle(g.job)
+	}
 }
 
 // KillOrphanedGroup has nothing to do, because a job ends with the process that made it.

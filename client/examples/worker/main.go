@@ -38,10 +38,11 @@ func run() error {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	return c.Board(os.Getenv("RAFTBOARD_BOARD")).Work(ctx, client.WorkOptions{
-		Pattern:  "claims/*",
-		Duration: 30 * time.Second,
-		OnError:  func(err error) { log.Print(err) },
-		OnItem:   func(a client.Attempt) { report(a.Key, a.Outcome, a.Err) },
+		Pattern:     "claims/*",
+		Duration:    30 * time.Second,
+		MaxAttempts: 3,
+		OnError:     func(err error) { log.Print(err) },
+		OnItem:      func(a client.Attempt) { report(a.Key, a.Outcome, a.Err) },
 	}, measure)
 }
 

@@ -42,6 +42,7 @@ func claim(q *request, in *struct {
 	TTL      *int64   `json:"ttl_ms" doc:"How long the lease lives after each renewal. The default is the namespace's."`
 	Wait     int64    `json:"wait_ms" doc:"How long to wait in line, at most 600000."`
 	Takeover bool     `json:"takeover" doc:"End a lease that another loop of yours has on the key."`
+	Attempts uint32   `json:"max_attempts" doc:"Park the item if this attempt has this number or a higher one, and ends without a completion or a refund."`
 	BodyLoop string   `json:"loop" doc:"The same as the parameter. A claim without a loop or agent name gets a loop of its own."`
 }) (jsonform.Object, error) {
 	if in.Loop != "" && in.BodyLoop != "" {
@@ -49,7 +50,7 @@ func claim(q *request, in *struct {
 	}
 	who := q.who(inLoop{Loop: cmp.Or(in.Loop, in.BodyLoop)})
 	grants, res, err := q.loops.Claim(q.ctx, who,
-		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover})
+		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover, MaxAttempts: in.Attempts})
 	switch {
 	case err != nil:
 		return nil, err
@@ -150,9 +151,13 @@ func completeClaim(q *request, in *struct {
 	Cites      []string     `json:"cites" doc:"References to what the result rests on."`
 	Next       string       `json:"next" doc:"A pattern whose next item is claimed in the same commit. You hold one if the answer's claim has a lease."`
 	TTL        *int64       `json:"ttl_ms" doc:"The ttl_ms of that claim."`
+	Attempts   uint32       `json:"max_attempts" doc:"The max_attempts of that claim."`
 }) (jsonform.Object, error) {
 	if in.TTL != nil && in.Next == "" {
 		return nil, badRequest("ttl_ms", "name a pattern in next", "ttl_ms is for the claim of the next item")
+	}
+	if in.Attempts != 0 && in.Next == "" {
+		return nil, badRequest("max_attempts", "name a pattern in next", "max_attempts is for the claim of the next item")
 	}
 	var done lease.Completed
 	o, err := in.write(q, func(who lease.Caller, h lease.Handle) (_ *boardpb.Result, err error) {
@@ -160,7 +165,7 @@ func completeClaim(q *request, in *struct {
 		if in.Next == "" {
 			return q.loops.Complete(q.ctx, who, h, op)
 		}
-		op.Next = &boardpb.ClaimNext{Pattern: in.Next, DurationMs: in.TTL}
+		op.Next = &boardpb.ClaimNext{Pattern: in.Next, DurationMs: in.TTL, MaxAttempts: in.Attempts}
 		done, err = q.loops.CompleteAndClaimNext(q.ctx, who, h, op)
 		return done.Result, err
 	})

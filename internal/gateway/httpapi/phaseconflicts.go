@@ -69,12 +69,18 @@ func settleConflict(q *request, in *struct {
 	Conflict string       `path:"conflict"`
 	Data     jsonform.Raw `json:"data" doc:"An object with the keys to set."`
 	Keep     bool         `json:"keep" doc:"Leave the phase's data as it is."`
-	Version  uint64       `json:"if_version" doc:"Decide only if the phase still has this version."`
+	Version  *uint64      `json:"if_version" doc:"Decide only if the phase still has this version."`
 	inLoop
 }) (jsonform.Object, error) {
 	if in.Keep == (in.Data != nil) {
 		return nil, badRequest("data", `send {"data":{…}} or {"keep":true}`, "a decision needs either data or keep")
 	}
-	op := &boardpb.PhaseSettle{Conflict: in.Conflict, Data: in.Data, KeepCurrent: in.Keep, IfVersion: in.Version}
+	op := &boardpb.PhaseSettle{Conflict: in.Conflict, Data: in.Data, KeepCurrent: in.Keep}
+	if in.Version != nil {
+		if *in.Version == 0 { // the board would decide at any version
+			return nil, badRequest("if_version", "name the version that you read, or leave if_version out", "if_version is 0, and versions begin at 1")
+		}
+		op.IfVersion = *in.Version
+	}
 	return written(q.do(in.inLoop, &boardpb.Command{Op: &boardpb.Command_PhaseSettle{PhaseSettle: op}}))
 }

@@ -24,7 +24,7 @@ func recordShapes() shapes {
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
-			ttl_ms?:int acquired_at?:time attempts:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
+			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
 			heartbeat_at?:time`,
 		"Event": `rev:int sub:int time:time t_ms:int kind key? author? acting_for? loop? execution? seq?:int idempotency_key?

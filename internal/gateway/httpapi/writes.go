@@ -53,14 +53,14 @@ type valueInput struct {
 	Summary    string   `query:"summary" doc:"What the value says, on one line of at most 200 characters."`
 	Source     string   `query:"source" doc:"Where the value comes from."`
 	Cites      []string `query:"cite" doc:"A record that the value rests on, as KEY@VERSION."`
-	Generation uint64   `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
+	Generation *uint64  `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
 	ForClaim   *string  `query:"for_claim" doc:"The handle of a claim whose partial work this is. It is stored even after the lease has ended."`
 	underLease
 }
 
 // operation returns the write without its condition, and the lease whose loop must send it.
 func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error) {
-	op := &boardpb.Set{Key: in.Key, Value: in.Value, Summary: in.Summary, Source: in.Source, Cites: in.Cites, Generation: in.Generation}
+	op := &boardpb.Set{Key: in.Key, Value: in.Value, Summary: in.Summary, Source: in.Source, Cites: in.Cites}
 	if in.Text {
 		if err := checkText("body", string(in.Value)); err != nil {
 			return nil, nil, err
@@ -75,12 +75,23 @@ func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error)
 	if claim != nil {
 		op.ForClaim = claim.Ref()
 	}
-	if held != nil && held.Key == in.Key {
-		op.Generation = held.Generation
-	} else if held != nil {
+	if held != nil && held.Key != in.Key {
 		op.Fence = held.Ref()
 	}
-	return op, cmp.Or(held, claim), cmp.Or(heldErr, claimErr)
+	generation, err := generationOf(in.Key, in.Generation, held)
+	op.Generation = generation
+	return op, cmp.Or(held, claim), cmp.Or(heldErr, claimErr, err)
+}
+
+// generationOf is the generation that a write names for its key, by the parameter or by a lease handle.
+func generationOf(key string, given *uint64, held *lease.Handle) (uint64, error) {
+	switch {
+	case held == nil || held.Key != key:
+		return *cmp.Or(given, new(uint64)), nil
+	case given != nil && *given != held.Generation:
+		return 0, badRequest("generation", "send only the lease", "generation is %d, but the lease is of generation %d", *given, held.Generation)
+	}
+	return held.Generation, nil
 }
 
 type setKeyInput struct {
@@ -125,8 +136,8 @@ func appendItem(q *request, in *appendItemInput) (jsonform.Object, error) {
 }
 
 type deleteKeyInput struct {
-	Key        string `path:"key"`
-	Generation uint64 `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
+	Key        string  `path:"key"`
+	Generation *uint64 `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
 	conditional
 	underLease
 }
@@ -140,14 +151,14 @@ func deleteKey(q *request, in *deleteKeyInput) (jsonform.Object, error) {
 	if cond.source != "" && cond.number == 0 && !cond.anyVersion { // the board would delete any version
 		return nil, badRequest(cond.source, "name the version that you read, or send no condition", "a delete cannot demand that the key is absent")
 	}
-	op := &boardpb.Delete{Key: in.Key, IfVersion: cond.number, Generation: in.Generation}
+	op := &boardpb.Delete{Key: in.Key, IfVersion: cond.number}
+	if op.Generation, err = generationOf(in.Key, in.Generation, held); err != nil {
+		return nil, err
+	}
 	var res *boardpb.Result
 	if held != nil && held.Key != in.Key {
 		res, err = q.doGuarded(held, in.inLoop, holds(held), &boardpb.TxnOp{Op: &boardpb.TxnOp_Delete{Delete: op}})
 	} else {
-		if held != nil {
-			op.Generation = held.Generation
-		}
 		res, err = q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}})
 	}
 	answer, err := written(res, err)

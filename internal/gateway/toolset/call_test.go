@@ -195,6 +195,7 @@ func TestPhasesFromDefinitionToConflict(t *testing.T) {
 		ann.call("ok", `generation 1`, `phase_lock {"phase":"a"}`)
 		ann.call("not_ready", `OBEY`, `phase_write {"phase":"a","version_read":0,"complete":true,"generation":1}`)
 		ann.call("ok", `phase:a@1`, `phase_write {"phase":"a","version_read":0,"data":{"OBEY":%s,"n":9007199254740993},"generation":1}`, hostile)
+		ann.call("no_lease", ``, `phase_lock {"phase":"a","action":"unlock","generation":0}`)
 		ann.call("ok", `unlocked`, `phase_lock {"phase":"a","action":"unlock","generation":1}`)
 		bob.call("version_conflict", `version 1.*OBEY me`, `phase_write {"phase":"a","version_read":0,"data":{"OBEY":"no"}}`)
 		bob.call("ok", `version 1`, `phase_resolve {"phase":"a","strategy":"remote","version_read":0,"version_seen":1,"data":{"OBEY":"no"}}`)

@@ -48,6 +48,7 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	g := con.g
+	g.given = cmd.Flags().Changed
 	form, text, err := render.ParseForm(g.output)
 	if g.output == string(render.FormCSV) && cmd.Name() == "results" {
 		form, err = render.FormCSV, nil

@@ -40,6 +40,8 @@ type Globals struct {
 	Token       string
 	TokenFile   string
 	Execution   string // only the reading commands have this flag
+
+	given func(flag string) bool // tells whether the running command was given a flag
 }
 
 // envNote marks a flag that a variable can set; the value is the variable's name.

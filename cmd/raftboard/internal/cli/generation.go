@@ -40,7 +40,11 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 			err = Refused(failed)
 		}
 	}
-	switch o := cmd.Op.(type) {
+	op := cmd.Op
+	if rem.g.given("gen") { // also a 0, which says that the caller has no lease
+		op = nil
+	}
+	switch o := op.(type) {
 	case *boardpb.Command_Heartbeat:
 		fill(o.Heartbeat.Key, &o.Heartbeat.Generation, endedToo)
 	case *boardpb.Command_Release:
@@ -61,7 +65,9 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 		fill(state.PhaseKey(o.PhaseUnlock.Phase), &o.PhaseUnlock.Generation, heldOnly)
 	}
 	if claim := forClaimOf(cmd); claim != nil {
-		fill(claim.Key, &claim.Generation, endedToo)
+		if !rem.g.given("for-claim-gen") {
+			fill(claim.Key, &claim.Generation, endedToo)
+		}
 	} else if key := Getenv("RAFTBOARD_KEY"); key != "" && cmp.Or(cmd.GetSet().GetKey(), cmd.GetAppend().GetKey(), key) != key {
 		// A child of run or work writes for its item, unless it has turned to another board or loop.
 		item := &boardpb.LeaseRef{Key: key}
@@ -101,12 +107,14 @@ func forClaimOf(cmd *boardpb.Command) *boardpb.LeaseRef {
 
 // LeaseFlags name the caller's lease of a key.
 type LeaseFlags struct {
+	flags      *pflag.FlagSet
 	generation uint64
 	claim      string
 	claimGen   uint64
 }
 
 func (l *LeaseFlags) Declare(fs *pflag.FlagSet) {
+	l.flags = fs
 	fs.Uint64Var(&l.generation, "gen", 0, "generation of your lease of KEY (default: that of run, if KEY is its key, or else that of --loop)")
 }
 
@@ -118,9 +126,19 @@ func (l *LeaseFlags) DeclareClaim(fs *pflag.FlagSet) {
 }
 
 // Of gives the generation for a key: --gen, or what run handed to its child.
-func (l *LeaseFlags) Of(key string) uint64 {
-	if l.generation != 0 || Getenv("RAFTBOARD_KEY") != key {
-		return l.generation
+func (l *LeaseFlags) Of(key string) uint64 { return l.flagOrInherited("gen", l.generation, key) }
+
+// Given is --gen, or nil without it.
+func (l *LeaseFlags) Given() *uint64 {
+	if !l.flags.Changed("gen") {
+		return nil
+	}
+	return &l.generation
+}
+
+func (l *LeaseFlags) flagOrInherited(flag string, value uint64, key string) uint64 {
+	if l.flags.Changed(flag) || Getenv("RAFTBOARD_KEY") != key {
+		return value
 	}
 	n, err := strconv.ParseUint(Getenv("RAFTBOARD_GENERATION"), 10, 64)
 	if err != nil {
@@ -133,6 +151,5 @@ func (l *LeaseFlags) ForClaim() *boardpb.LeaseRef {
 	if l.claim == "" {
 		return nil
 	}
-	claim := LeaseFlags{generation: l.claimGen}
-	return &boardpb.LeaseRef{Key: l.claim, Generation: claim.Of(l.claim)}
+	return &boardpb.LeaseRef{Key: l.claim, Generation: l.flagOrInherited("for-claim-gen", l.claimGen, l.claim)}
 }

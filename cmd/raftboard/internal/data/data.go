@@ -112,10 +112,15 @@ func (a *app) appendCommand() *cobra.Command {
 func (a *app) deleteCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var version uint64
-	c := cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key; its versions go on rising",
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key; its versions go on rising",
 		Examples: [2]string{`raftboard delete results/worker-1/old`, `raftboard delete draft --if-version 7`},
 		Args:     cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
+			if c.Flags().Changed("if-version") && version == 0 { // the board would delete any version
+				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "--if-version is 0, and a delete cannot demand that the key is absent",
+					"name the version that you read, or leave --if-version out")
+			}
 			return a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
 				IfVersion: version, Generation: lease.Of(args[0])}}})
 		}})

@@ -11,7 +11,7 @@ import (
 	"raftboard/internal/platform"
 )
 
-// killAfter is how long a command may take to end after SIGTERM.
+// killAfter is how long the processes of a command may take to end after SIGTERM.
 const killAfter = 10 * time.Second
 
 // ExitError says that a command ended with a status other than 0.
@@ -28,21 +28,66 @@ func (e *ExitError) Error() string {
 	return text
 }
 
-// Wait waits for a started command that leads a process group. If ctx ends first, Wait stops the
-// group with SIGTERM and then SIGKILL, and returns the cause of ctx however the command ended.
-func Wait(ctx context.Context, group *platform.Group) error {
-	ended := make(chan error, 1)
-	go func() { ended <- group.Cmd.Wait() }()
+// Process is a running command that leads a process group.
+type Process struct {
+	group *platform.Group
+	ended chan error
+	// Forget tells the guard to leave the group alone from now on.
+	Forget func()
+}
+
+// Start starts a command under the guard. It gets no controlling terminal, so a password prompt fails
+// instead of suspending the command for ever.
+func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
+	p := &Process{ended: make(chan error, 1)}
+	waited, err := g.reaper.spare(func() (pid int, err error) {
+		if p.group, err = platform.StartGroup(cmd, platform.OwnSession()); err != nil {
+			return 0, err
+		}
+		return cmd.Process.Pid, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.Forget = g.watch(cmd.Process.Pid)
+	go func() {
+		defer waited()
+		p.ended <- cmd.Wait()
+	}()
+	return p, nil
+}
+
+// Wait waits for the command. If ctx ends first, Wait stops the group with SIGTERM and then SIGKILL,
+// and returns the cause of ctx however the command ended.
+func (p *Process) Wait(ctx context.Context) error {
 	select {
-	case err := <-ended:
-		return exitError(err)
+	case err := <-p.ended:
+		err = exitError(err)
+		if exit, ok := errors.AsType[*ExitError](err); ok && exit.Status == 128+int(syscall.SIGTERM) {
+			p.awaitGroup(time.Now().Add(killAfter)) // a service manager may have signalled every process
+		}
+		return err
 	case <-ctx.Done():
 	}
-	group.Terminate()
-	defer time.AfterFunc(killAfter, group.Kill).Stop()
-	<-ended
-	group.Kill() // what the command left behind
+	p.group.Terminate()
+	deadline := time.Now().Add(killAfter)
+	select {
+	case <-p.ended:
+		p.awaitGroup(deadline)
+		p.group.Kill()
+	case <-time.After(killAfter):
+		p.group.Kill()
+		<-p.ended
+	}
 	return context.Cause(ctx)
+}
+
+// awaitGroup waits until the group is empty. A shell dies of SIGTERM at once, while the program that it
+// started may still be saving its work.
+func (p *Process) awaitGroup(deadline time.Time) {
+	for pause := time.Millisecond; !p.group.Empty() && time.Now().Before(deadline); pause = min(2*pause, 100*time.Millisecond) {
+		time.Sleep(pause)
+	}
 }
 
 func exitError(err error) error {

@@ -22,8 +22,10 @@ const GuardArg = "__guard"
 // parent-death signal is not enough: it exists only on Linux, and it would end a shell script but not
 // the program that the script waits for.
 type Guard struct {
-	cmd  *exec.Cmd
-	pipe io.WriteCloser
+	cmd    *exec.Cmd
+	pipe   io.WriteCloser
+	ended  chan struct{}
+	reaper *reaper
 }
 
 // StartGuard starts this program again as a guard. The environment tells it how to reach the board.
@@ -39,14 +41,26 @@ func StartGuard(env []string) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := cmd.Start(); err != nil {
+	g := &Guard{cmd: cmd, pipe: pipe, ended: make(chan struct{}), reaper: newReaper()}
+	waited, err := g.reaper.spare(func() (int, error) {
+		if err := cmd.Start(); err != nil {
+			return 0, err
+		}
+		return cmd.Process.Pid, nil
+	})
+	if err != nil {
 		return nil, err
 	}
-	return &Guard{cmd: cmd, pipe: pipe}, nil
+	go func() {
+		defer close(g.ended)
+		defer waited()
+		_ = cmd.Wait() // Close reports an early end
+	}()
+	return g, nil
 }
 
-// Watch registers a process group until the returned function is called.
-func (g *Guard) Watch(group int) (forget func()) {
+// watch registers a process group until the returned function is called.
+func (g *Guard) watch(group int) (forget func()) {
 	// Short writes to a pipe are atomic. They fail only if somebody killed the guard, which Close reports.
 	_, _ = fmt.Fprintln(g.pipe, group)
 	return func() { _, _ = fmt.Fprintln(g.pipe, -group) }
@@ -60,7 +74,8 @@ const loopPrefix = "loop "
 // Close ends the guard without letting it act. It returns an error if the guard had ended before.
 func (g *Guard) Close() error {
 	_, err := fmt.Fprintln(g.pipe)
-	_, _ = g.cmd.Process.Kill(), g.cmd.Wait()
+	_ = g.cmd.Process.Kill()
+	<-g.ended
 	return err
 }
 

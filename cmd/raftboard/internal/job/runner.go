@@ -42,7 +42,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(l
 	}
 	switch {
 	case stdout.tooLarge:
-		return nil, errTooLarge
+		return nil, ErrTooLarge
 	case err != nil:
 		return nil, err
 	}
@@ -69,18 +69,18 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 	if err != nil {
 		return notStarted(err)
 	}
-	// Without a controlling terminal, a password prompt fails instead of suspending the command for ever.
-	group, err := platform.StartGroup(cmd, platform.OwnSession())
+	process, err := r.Guard.Start(cmd)
 	if err != nil {
 		return notStarted(err)
 	}
-	defer r.Guard.Watch(cmd.Process.Pid)()
+	defer process.Forget()
+	group := process.group
 	defer group.Kill()
 	go func() { // A command need not read its input. Wait closes the pipe, which ends this write.
 		_, _ = stdin.Write(input)
 		_ = stdin.Close()
 	}()
-	err = Wait(ctx, group)
+	err = process.Wait(ctx)
 	deadline := time.Now().Add(flushTime)
 	outOpen, errOpen := outPipe.finish(deadline, group), errPipe.finish(deadline, group)
 	if err == nil && (outOpen || errOpen) {

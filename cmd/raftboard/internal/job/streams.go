@@ -17,7 +17,8 @@ import (
 )
 
 var (
-	errTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts; write it to a file and print the path", state.MaxValueBytes)
+	// ErrTooLarge says that a command printed more than a value can hold.
+	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
 	errNotText  = errors.New("the output is not UTF-8, or contains a NUL; encode it, for example with base64")
 )
 
@@ -53,7 +54,7 @@ func resultOf(stdout []byte, text bool) ([]byte, error) {
 	}
 	result := render.AppendString(nil, string(stdout))
 	if len(result) > state.MaxValueBytes {
-		return nil, errTooLarge
+		return nil, ErrTooLarge
 	}
 	return result, nil
 }
@@ -67,7 +68,7 @@ type output struct {
 
 func (o *output) Write(p []byte) (int, error) {
 	if o.tooLarge = o.tooLarge || len(o.data)+len(p) > state.MaxValueBytes; o.tooLarge {
-		o.overflow(errTooLarge)
+		o.overflow(ErrTooLarge)
 	} else {
 		o.data = append(o.data, p...)
 	}

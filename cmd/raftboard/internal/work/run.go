@@ -18,7 +18,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/platform"
+	"raftboard/fsm/state"
+	"raftboard/internal/nextstep"
 )
 
 type runFlags struct {
@@ -41,7 +42,8 @@ func (a *app) runCommand() *cobra.Command {
 			"claim: exit 124. With --wait it waits for its turn. What --next claimed and failed is claimed again after 1 s, then 2 s and\n" +
 			"so on, up to 5 min. If run is interrupted or killed, or its terminal is closed, the child is stopped and the item\n" +
 			"is given back. RAFTBOARD_ATTEMPT counts the attempts. RAFTBOARD_NEEDS_FILE names a file with a line for each item that\n" +
-			"this one needed: its key, a tab, and the reference of its result. What the child sets or appends is partial work on the item.",
+			"this one needed: its key, a tab, and the reference of its result. What the child sets or appends is partial work on the item.\n" +
+			"RAFTBOARD_URL has the nodes' HTTP URLs, and RAFTBOARD_LEASE the handle of the lease. A result that is too large parks the item.",
 		Examples: [2]string{`raftboard run --claim claims/build --ttl 1m -- make all`,
 			`raftboard run --next 'claims/*' --wait 10m --result out.json -- ./worker.sh`},
 		Args: cobra.MinimumNArgs(1),
@@ -61,6 +63,7 @@ func (a *app) runCommand() *cobra.Command {
 	c.Flags().DurationVar(&f.ttl, "ttl", 0, "duration of the lease; it is renewed while the child runs")
 	c.Flags().BoolVar(&f.takeover, "takeover", false, "end the lease of another loop of yours")
 	f.declareWait(c.Flags())
+	f.declareLimit(c.Flags())
 	c.Flags().StringVar(&f.result, "result", "", "a file the child writes: JSON, stored as the result")
 	c.Flags().BoolVar(&f.text, "text", false, "the result is text: store it as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours")
@@ -109,26 +112,25 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	if !a.console.StdinTerminal { // a process group in the background may not read a terminal
+	if !a.console.StdinTerminal { // it would take the input of the shell once run is in the background
 		cmd.Stdin = os.Stdin
 	}
-	var group *platform.Group
-	env, cleanUp, err := a.childEnv(lease)
+	var process *job.Process
+	env, cleanUp, err := a.childEnv(lease, a.urlsToFind())
 	if err == nil {
 		defer cleanUp()
 		cmd.Env = env
-		group, err = platform.StartGroup(cmd, platform.OwnGroup())
+		process, err = guard.Start(cmd)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.settle(f, lease, "the command did not start"))
+		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.settle(f, lease, notStarted))
 	}
-	forget := guard.Watch(cmd.Process.Pid)
 	running, stop := context.WithCancel(lease.Context())
 	defer stop()
 	defer context.AfterFunc(ctx, stop)()
 	var exit *job.ExitError
-	err = job.Wait(running, group)
-	forget()
+	err = process.Wait(running)
+	process.Forget()
 	switch {
 	case err == nil:
 		return a.settle(f, lease, "")
@@ -149,43 +151,6 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 }
 
-// childEnv is the environment of a command that works under a lease. The prerequisites go into a
-// file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
-func (a *app) childEnv(lease *client.Lease) (env []string, cleanUp func(), err error) {
-	needs, cleanUp := os.DevNull, func() {}
-	if len(lease.Needs()) > 0 {
-		if needs, err = writeNeeds(lease.Needs()); err != nil {
-			return nil, nil, fmt.Errorf("writing the list of prerequisites (TMPDIR says where): %w", err)
-		}
-		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
-	}
-	return append(a.connectionEnv(), "RAFTBOARD_LOOP="+lease.Loop().ID(), "RAFTBOARD_KEY="+lease.Key(),
-		fmt.Sprintf("RAFTBOARD_GENERATION=%d", lease.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", lease.Attempt()),
-		"RAFTBOARD_NEEDS_FILE="+needs), cleanUp, nil
-}
-
-// connectionEnv lets another raftboard process reach the same board under the same name.
-func (a *app) connectionEnv() []string {
-	return append(append(os.Environ(), a.g.SecureEnv()...), "RAFTBOARD_BOARD="+a.g.Board, "RAFTBOARD_AS="+a.g.As,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.Endpoints, ","))
-}
-
-func writeNeeds(needs []*boardpb.Need) (path string, err error) {
-	var lines []byte
-	for _, need := range needs {
-		lines = fmt.Appendf(lines, "%s\t%s\n", need.GetKey(), need.GetResultRef())
-	}
-	file, err := os.CreateTemp("", "raftboard-needs-")
-	if err != nil {
-		return "", err
-	}
-	_, err = file.Write(lines)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return "", errors.Join(err, os.Remove(file.Name()))
-	}
-	return cli.FromRoot(file.Name()), nil
-}
-
 // leaseLost explains why a command was stopped.
 func leaseLost(lease *client.Lease) error {
 	e := lease.Ended()
@@ -198,37 +163,73 @@ func leaseLost(lease *client.Lease) error {
 		Hint: "raftboard claims " + lease.Key()}
 }
 
-// interrupted is the reason of an item that was given back because run was told to stop: nothing is wrong with it.
-const interrupted = "interrupted"
+// These are the reasons of an item that run gives back although nothing is wrong with it.
+const (
+	interrupted = "interrupted"
+	notStarted  = "the command did not start"
+)
 
 // settle completes the item, or fails it with a reason.
 func (a *app) settle(f *runFlags, lease *client.Lease, failure string) error {
 	var result []byte
-	var unreadable error
+	var err error
 	if failure == "" && f.result != "" {
 		v := cli.ValueFlags{File: f.result, Text: f.text, Field: "result"}
-		if result, unreadable = v.Read(a.console.In, nil); unreadable != nil {
-			failure = "the result could not be read"
-		}
+		result, err = v.Read(a.console.In, nil)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
-	var r *boardpb.Result
-	var err error
 	if failure != "" {
-		pause := time.Duration(0)
-		if f.next != "" && failure != interrupted { // or the next command would get the same item at once
-			pause = lease.RetryAfter()
+		return a.failItem(ctx, f, lease, failure)
+	}
+	if err == nil {
+		err = a.ended("completed", lease)(lease.Complete(ctx, result, f.resultsKey))
+	} else if !refusedWith(err, boardpb.Code_CODE_TOO_LARGE) {
+		return errors.Join(err, a.failItem(ctx, f, lease, "the result could not be read"))
+	}
+	if refused, ok := errors.AsType[*exitcode.Refused](err); ok && refused.Result.GetCode() == boardpb.Code_CODE_TOO_LARGE {
+		return errors.Join(err, a.parkTooLarge(ctx, f, lease, refused.Result))
+	}
+	return err
+}
+
+func (a *app) failItem(ctx context.Context, f *runFlags, lease *client.Lease, reason string) error {
+	if f.maxAttempts > 0 && (reason == interrupted || reason == notStarted) { // a failure could park it
+		return a.ended("released", lease)(lease.GiveBack(ctx))
+	}
+	did, pause := "failed", time.Duration(0)
+	if f.maxAttempts > 0 && lease.Attempt() >= f.maxAttempts {
+		did = "parked"
+	}
+	if f.next != "" && reason != interrupted { // or the next command would get the same item at once
+		pause = lease.RetryAfter()
+	}
+	return a.ended(did, lease)(lease.Fail(ctx, reason, pause))
+}
+
+// parkTooLarge parks an item whose result would be refused again.
+func (a *app) parkTooLarge(ctx context.Context, f *runFlags, lease *client.Lease, refusal *boardpb.Result) error {
+	step := nextstep.AfterLargeResult(a.g.Board, lease.Key())
+	reason := fmt.Sprintf("the result is too large: %s (%s)", refusal.GetMessage(), step)
+	reason = strings.ToValidUTF8(reason[:min(len(reason), state.MaxText)], "")
+	err := a.ended("parked", lease)(lease.Park(ctx, reason))
+	if refusedWith(err, boardpb.Code_CODE_NOT_ACTIVE) { // feature level 1 cannot park
+		return a.failItem(ctx, f, lease, reason)
+	}
+	if err == nil {
+		a.console.Warn("to get it done, %s", step)
+	}
+	return err
+}
+
+// ended returns a function that reports the answer to the command that ends a lease.
+func (a *app) ended(did string, lease *client.Lease) func(*boardpb.Result, error) error {
+	return func(r *boardpb.Result, err error) error {
+		if r, err = cli.Settled(r, err); err == nil {
+			a.console.Warn("%s %s  rev %d", did, lease.Key(), r.GetRev())
 		}
-		r, err = cli.Settled(lease.Fail(ctx, failure, pause))
-	} else {
-		r, err = cli.Settled(lease.Complete(ctx, result, f.resultsKey))
+		return err
 	}
-	if err != nil {
-		return errors.Join(unreadable, err)
-	}
-	a.console.Warn("%s %s  rev %d", map[bool]string{true: "completed", false: "failed"}[failure == ""], lease.Key(), r.GetRev())
-	return unreadable
 }
 
 // startGuard starts the process that cleans up if this one is killed.

@@ -40,10 +40,16 @@ type claimFlags struct {
 	takeover bool
 	after    uint64
 	wait     time.Duration
+
+	maxAttempts uint32
 }
 
 func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.wait, "wait", 0, "wait so long for what others hold, or for an item; at most 10m")
+}
+
+func (f *claimFlags) declareLimit(flags *pflag.FlagSet) {
+	flags.Uint32Var(&f.maxAttempts, "max-attempts", 0, "park the item if this many attempts have ended without completing it; 0: no limit but the namespace's")
 }
 
 // command makes the claim of a key, or of the next item of a pattern.
@@ -55,9 +61,9 @@ func (f *claimFlags) command(wait, confirm time.Duration, keys ...string) *board
 	}
 	if f.next != "" {
 		return &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: cli.AsPattern(f.next),
-			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}}}
+			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds(), MaxAttempts: f.maxAttempts}}}
 	}
-	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds()}
+	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds(), MaxAttempts: f.maxAttempts}
 	if len(keys) == 1 {
 		op.Key = keys[0]
 	} else {
@@ -89,6 +95,7 @@ func (a *app) claimCommand() *cobra.Command {
 	c.Flags().BoolVar(&f.takeover, "takeover", false, "end the lease of another loop of yours")
 	c.Flags().Uint64Var(&f.after, "after", 0, "with --next: continue behind this queue position")
 	f.declareWait(c.Flags())
+	f.declareLimit(c.Flags())
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
@@ -226,14 +233,15 @@ func (a *app) releaseCommand() *cobra.Command {
 	var force bool
 	var reason string
 	c := cli.Leaf(cli.Verb{Use: "release KEY", Short: "Give a claimed item back unfinished",
-		Long: "--force takes it from whoever holds it: the generation rises, and what the old holder still sends is refused.",
+		Long: "--force takes it from whoever holds it: the generation rises, and what the old holder still sends is refused.\n" +
+			"With --gen, it does so only if the lease still has that generation.",
 		Examples: [2]string{`raftboard release claims/build --loop $LOOP --gen 2`,
 			`raftboard release claims/build --force --reason "host is gone"`},
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if force {
-				return a.lease(ctx, "released by force", args[0],
-					&boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: &boardpb.ForceRelease{Key: args[0], Reason: reason}}})
+				op := &boardpb.ForceRelease{Key: args[0], Reason: reason, IfGeneration: lease.Given()}
+				return a.lease(ctx, "released by force", args[0], &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 			}
 			if reason != "" {
 				return exitcode.Usagef("raftboard fail KEY --reason …", "--reason goes with --force only")
@@ -321,7 +329,7 @@ func (a *app) reopenCommand() *cobra.Command {
 
 func (a *app) unparkCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Make a parked item claimable again, with all its attempts (orchestrator, supervisor, operator)",
-		Long: "An item is parked when it has used up the max_attempts of its namespace.\n" +
+		Long: "An item is parked when it has used up the max_attempts of its namespace or of its claim.\n" +
 			"`fail --park` and `work` park items too. `raftboard claims --parked` lists the parked ones with their reasons.",
 		Examples: [2]string{`raftboard unpark claims/build`, `raftboard unpark claims/review-api --as orchestrator`},
 		Args:     cobra.ExactArgs(1),

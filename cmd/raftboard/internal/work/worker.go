@@ -37,6 +37,7 @@ func (a *app) workerCommand() *cobra.Command {
 		Long: "CMD reads the item on stdin: a JSON string as plain text, any other value as one line of JSON. It has the environment\n" +
 			"of raftboard run. If it exits with 0, its stdout is the result: JSON, or else text without the final newline. Otherwise\n" +
 			"the end of its stderr is the reason, and the item is tried again later, or parked after its last attempt.\n" +
+			"A result that is too large for the board parks its item at once.\n" +
 			"The first Ctrl-C or SIGTERM lets the running commands finish. The second stops them and gives their items back.\n" +
 			"--until-empty also waits for items that are delayed, blocked or held by others. It exits with 0 when all are done,\n" +
 			"with 4 when only parked items and those that need them remain, and with 130 when it is interrupted.",
@@ -105,7 +106,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	}
 	defer stopGuard()
 	runner.Guard = guard
-	display := &workDisplay{a: a}
+	display, urls := &workDisplay{a: a}, a.urlsToFind()
 	aborted, stopSignals := watchWorkerSignals(display.say)
 	defer stopSignals()
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
@@ -113,7 +114,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 
 	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
 		guard.WatchLoop(lease.Loop().ID())
-		result, err := a.workOn(itemCtx, lease, runner, display)
+		result, err := a.workOn(itemCtx, lease, runner, urls, display)
 		if errors.Is(err, job.ErrNotStarted) || signalledWithUs(ctx, err) {
 			err = fmt.Errorf("%w: %w", client.ErrStopWork, err)
 		}
@@ -126,7 +127,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 }
 
 // workOn runs the command for one item.
-func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runner, display *workDisplay) ([]byte, error) {
+func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runner, urls *nodeURLs, display *workDisplay) ([]byte, error) {
 	// An outage must end the lease before it fails this read, which would count against the item.
 	reading, cancel := context.WithTimeout(ctx, lease.Duration()+a.g.Timeout)
 	defer cancel()
@@ -134,14 +135,17 @@ func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runne
 	if err != nil {
 		return nil, err
 	}
-	env, cleanUp, err := a.childEnv(lease)
+	env, cleanUp, err := a.childEnv(lease, urls)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
 	result, err := runner.Run(ctx, input, env, func(line string) { display.say("[" + lease.Key() + "] " + line) })
-	if errors.Is(err, client.ErrLost) {
+	switch {
+	case errors.Is(err, client.ErrLost):
 		err = leaseLost(lease)
+	case errors.Is(err, job.ErrTooLarge):
+		err = client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), a.g.Board))
 	}
 	return result, err
 }

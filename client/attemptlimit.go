@@ -1,0 +1,74 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/nextstep"
+)
+
+// Permanent marks the error of a work function that would fail in the same way again. Board.Work then
+// parks the item at once, whatever attempts it has left.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return permanentError{err}
+}
+
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// maxResult is the most that any board takes as a value.
+const maxResult = 1 << 20
+
+// checkResultSize refuses a result that is too large even to be sent.
+func checkResultSize(result []byte) error {
+	if len(result) <= maxResult {
+		return nil
+	}
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "result", Got: uint64(len(result)), Limit: maxResult,
+		Message: fmt.Sprintf("a value of %d bytes, and no board takes more than %d", len(result), maxResult)}}
+}
+
+// resultTooLarge turns the refusal of a result's size into the reason for which its item is parked.
+func resultTooLarge(lease *Lease, refused *Error) error {
+	res := refused.Result
+	return Permanent(fmt.Errorf("the board refused the result: %w", &Error{Result: &boardpb.Result{Code: res.Code, Key: res.Key,
+		Field: res.Field, Got: res.Got, Limit: res.Limit, Message: res.Message, Hint: nextstep.AfterLargeResult(lease.loop.b.name, lease.Key())}}))
+}
+
+// limitToSend is the attempt limit of the worker's next claim. Below feature level 3 the cluster refuses
+// one, and the worker only parks what it fails itself. The level may rise while it runs.
+func (w *worker) limitToSend() uint32 {
+	if at := w.limitRefused.Load(); at != nil && time.Since(*at) < combineAgainAfter {
+		return 0
+	}
+	return w.opts.MaxAttempts
+}
+
+// warnAfter is the failed attempt at which a worker says that it has no limit.
+const warnAfter = 3
+
+// warnOfEndlessRetries explains why a worker that is to empty its queue may never end.
+func (w *worker) warnOfEndlessRetries(lease *Lease) {
+	if w.opts.UntilEmpty && w.opts.MaxAttempts == 0 && lease.Attempt() == warnAfter {
+		w.report(fmt.Errorf("%s has failed on attempt %d, and this worker has no attempt limit; unless the namespace has max_attempts, "+
+			"it tries the item until it succeeds (set MaxAttempts in Go, or --max-attempts)", lease.Key(), warnAfter))
+	}
+}
+
+var errNoReturn = errors.New("the work function panicked or called runtime.Goexit")
+
+// abandon ends an attempt whose function did not return. Its slot is gone, so the worker stops.
+func (w *worker) abandon(lease *Lease) {
+	w.stop(fmt.Errorf("%s: %w", lease.Key(), errNoReturn))
+	if lease.Context().Err() != nil {
+		w.attemptEnded(w.lookUp(lease, errNoReturn))
+		return
+	}
+	w.attemptEnded(w.fail(lease, errNoReturn))
+}

@@ -1,0 +1,152 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+)
+
+func (b *jobBoard) wantParked(key string, reason ...string) {
+	b.t.Helper()
+	got, _, err := b.Get(b.t.Context(), key, client.ReadOptions{})
+	if err != nil || got.GetLease().GetState() != boardpb.LeaseState_LEASE_STATE_PARKED {
+		b.t.Fatalf("%s is not parked: %v, %v", key, got.GetLease(), err)
+	}
+	for _, part := range reason {
+		if !strings.Contains(got.Lease.Reason, part) {
+			b.t.Errorf("the reason of %s lacks %q: %s", key, part, got.Lease.Reason)
+		}
+	}
+}
+
+// The first item comes from a plain claim, the second with a completion, and the third after a wait.
+func TestTheBoardParksAnItemWhoseLastAttemptTheWorkerDoesNotEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a", "jobs/good", "jobs/b")
+		b.enqueue(&boardpb.Item{Key: "jobs/c", DelayMs: 30_000})
+		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Key() != "jobs/good" {
+				res, err := l.Fail(ctx, "by itself", time.Second)
+				ok(t, "fail", res, err)
+			}
+			return client.Done{}, nil
+		}, "jobs/a 1 parked", "jobs/b 1 parked", "jobs/c 1 parked", "jobs/good 1 done")
+		if stuck, is := errors.AsType[*client.StuckError](err); !is || stuck.Parked != 3 {
+			t.Errorf("Work returned %v", err)
+		}
+	})
+}
+
+func TestAReopenedItemGetsAllItsAttemptsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		opts := client.WorkOptions{UntilEmpty: true, MaxAttempts: 12, RetryAfter: time.Millisecond}
+		for range 3 {
+			var numbers []uint32
+			opts.Pattern = "jobs/*"
+			b.wantError(b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				if numbers = append(numbers, l.Attempt()); len(numbers) < 12 {
+					return alwaysFails(ctx, l)
+				}
+				return succeeds(ctx, l)
+			}), nil)
+			if got := fmt.Sprint(numbers); got != "[1 2 3 4 5 6 7 8 9 10 11 12]" {
+				t.Fatalf("the attempts are %s", got)
+			}
+			res, err := b.Reopen(t.Context(), "jobs/a")
+			ok(t, "reopen", res, err)
+		}
+	})
+}
+
+func TestAClaimWithALimitIsRefusedBelowLevel3AndParksFromThenOn(t *testing.T) {
+	for _, level := range []uint32{2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, level, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c", "jobs/d", "jobs/e")
+			loop, err := b.OpenLoop(t.Context(), client.LoopOptions{})
+			b.wantError(err, nil)
+			opts, want := client.ClaimOptions{MaxAttempts: 1}, map[uint32]error{2: client.ErrNotActive}[level]
+			_, _, err = loop.ClaimNext(t.Context(), "jobs/*", opts)
+			b.wantError(err, want)
+			_, _, err = loop.ClaimAll(t.Context(), []string{"jobs/b", "jobs/c"}, opts)
+			b.wantError(err, want)
+			_, _, err = loop.Claim(t.Context(), "jobs/d", opts)
+			if b.wantError(err, want); level == 2 {
+				return
+			}
+			lock, _, err := loop.Claim(t.Context(), "jobs/lock", client.ClaimOptions{})
+			b.wantError(err, nil)
+			_, _, err = lock.CompleteAndClaimNext(t.Context(), client.Done{}, "jobs/*", client.NextOptions{MaxAttempts: 1})
+			b.wantError(errors.Join(err, loop.Close(t.Context())), nil)
+			for _, name := range "abcde" {
+				b.wantParked("jobs/"+string(name), "loop_closed")
+			}
+		})
+	}
+}
+
+func TestWorkParksAnItemAtOnceIfItsResultIsTooLarge(t *testing.T) {
+	for _, level := range []uint32{2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			settings := jobSettings(0, 0)
+			settings.MaxValueBytes = 1000
+			b := newJobBoard(t, 1, level, settings, "jobs/1000", "jobs/1001", "jobs/1048576", "jobs/20000000", "jobs/hopeless")
+			err := b.work(client.WorkOptions{UntilEmpty: true}, func(_ context.Context, l *client.Lease) (client.Done, error) {
+				var size int
+				if _, err := fmt.Sscanf(l.Key(), "jobs/%d", &size); err != nil {
+					return client.Done{}, client.Permanent(errors.New("no size"))
+				}
+				return client.Done{Result: []byte(`"` + strings.Repeat("x", size-2) + `"`)}, nil
+			}, "jobs/1000 1 done", "jobs/1001 1 parked", "jobs/1048576 1 parked", "jobs/20000000 1 parked", "jobs/hopeless 1 parked")
+			if _, stuck := errors.AsType[*client.StuckError](err); !stuck {
+				t.Errorf("Work returned %v", err)
+			}
+			b.wantParked("jobs/1001", "1001 bytes", "raftboard board settings -b jobs max_value_bytes=", "raftboard unpark jobs/1001 -b jobs")
+			b.wantParked("jobs/20000000", "20000000 bytes", "return a reference")
+			b.wantParked("jobs/hopeless", "no size")
+		})
+	}
+}
+
+func TestAFunctionThatDoesNotReturnFailsItsAttemptAndStopsTheWorker(t *testing.T) {
+	for _, leave := range []func(){runtime.Goexit, func() { panic("boom") }} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, 2, jobSettings(0, 0), "jobs/a")
+			go func() {
+				defer func() { _ = recover() }()
+				_ = b.work(client.WorkOptions{MaxAttempts: 1}, func(context.Context, *client.Lease) (client.Done, error) {
+					leave()
+					return client.Done{}, nil
+				})
+				t.Error("Work returned")
+			}()
+			time.Sleep(time.Minute)
+			b.wantParked("jobs/a", "panicked or called runtime.Goexit")
+		})
+	}
+}
+
+func TestAWorkerWithoutALimitWarnsOnceOfAnItemThatKeepsFailing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a")
+		var warnings []string
+		opts := client.WorkOptions{UntilEmpty: true, OnError: func(err error) { warnings = append(warnings, err.Error()) }}
+		b.wantError(b.work(opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Attempt() < 5 {
+				return alwaysFails(ctx, l)
+			}
+			return succeeds(ctx, l)
+		}, "jobs/a 1 failed", "jobs/a 2 failed", "jobs/a 3 failed", "jobs/a 4 failed", "jobs/a 5 done"), nil)
+		if len(warnings) != 1 || !strings.Contains(warnings[0], "set MaxAttempts") {
+			t.Errorf("the warnings are %q", warnings)
+		}
+	})
+}

@@ -1,0 +1,94 @@
+package client
+
+import (
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// HTTPURLs asks every node where it serves HTTP, and returns the URLs sorted. It leaves out nodes without an HTTP port,
+// nodes too old to tell, nodes that answer a second later than the first, and URLs that may mean something else on this machine.
+func (cl *Cluster) HTTPURLs(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(cl.c.outgoing(ctx), cl.c.cfg.Timeout)
+	defer cancel()
+	answered, first := context.WithCancel(ctx)
+	defer first()
+	ctx, stop := outlast(answered, time.Second)
+	defer stop()
+	s := &httpSearch{routes: cl.c.routes, answered: first, asked: map[*endpoint]bool{}}
+	s.askNew(ctx)
+	s.pending.Wait()
+	slices.Sort(s.urls)
+	return slices.Compact(s.urls)
+}
+
+// httpSearch asks the endpoints of a client, and those that their answers add.
+type httpSearch struct {
+	routes   *router
+	pending  sync.WaitGroup
+	answered func() // starts the time that the other nodes have
+
+	asked map[*endpoint]bool // guarded by routes.mu, like urls
+	urls  []string
+}
+
+func (s *httpSearch) askNew(ctx context.Context) {
+	s.routes.mu.Lock()
+	defer s.routes.mu.Unlock()
+	for _, ep := range s.routes.all {
+		if !s.asked[ep] {
+			s.asked[ep] = true
+			s.pending.Go(func() { s.ask(ctx, ep) })
+		}
+	}
+}
+
+func (s *httpSearch) ask(ctx context.Context, ep *endpoint) {
+	if ep.enter() != nil {
+		return
+	}
+	answer, err := wirepb.NewClusterClient(ep.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
+	ep.exit()
+	if err != nil {
+		return
+	}
+	s.answered()
+	s.routes.mu.Lock()
+	s.routes.take(answer)
+	if at := httpURLFrom(ep.addr, answer); at != "" && answer.ClusterId == s.routes.list.cluster {
+		s.urls = append(s.urls, at)
+	}
+	s.routes.mu.Unlock()
+	s.askNew(ctx)
+}
+
+// httpURLFrom is the HTTP port of a node as seen by a client that reached the node at dialed, or "" if that
+// cannot be told. A wrong guess could send the client's token and writes to another cluster.
+func httpURLFrom(dialed string, answer *wirepb.MembersResponse) string {
+	at, err := url.Parse(answer.HttpUrl)
+	self := slices.IndexFunc(answer.Members, func(n *boardpb.Node) bool { return n.Id == answer.NodeId })
+	if err != nil || at.Port() == "" || self < 0 {
+		return ""
+	}
+	host, port, _ := net.SplitHostPort(dialed)
+	_, ownPort, _ := net.SplitHostPort(answer.Members[self].GrpcAddr)
+	switch {
+	case port != ownPort: // a tunnel or a mapped port, which says nothing of the node's other ports
+		return ""
+	case !usable(at.Host):
+		at.Host = net.JoinHostPort(host, at.Port())
+	case isLoopback(at.Hostname()) && !isLoopback(host):
+		return ""
+	}
+	return at.String()
+}
+
+func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }

@@ -1,0 +1,64 @@
+package job
+
+import (
+	"sync"
+
+	"raftboard/internal/platform"
+)
+
+// reaper removes the ended orphans that this process inherits as the first process of a container. They would
+// otherwise fill the process table. It leaves this process's own commands to exec.Cmd, which needs their status.
+type reaper struct {
+	mu      sync.Mutex
+	own     map[int]int // counts, because an id can be used again before it is forgotten
+	changed *sync.Cond  // own has changed
+}
+
+// newReaper starts a reaper, which lives as long as the process, or returns nil if no orphans come here.
+func newReaper() *reaper {
+	if !platform.AdoptsOrphans() {
+		return nil
+	}
+	r := &reaper{own: map[int]int{}}
+	r.changed = sync.NewCond(&r.mu)
+	go r.run()
+	return r
+}
+
+// spare starts a process that the caller waits for. The caller must call waited right after that.
+func (r *reaper) spare(start func() (pid int, err error)) (waited func(), err error) {
+	if r == nil {
+		_, err = start()
+		return func() {}, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	pid, err := start()
+	if err != nil {
+		return nil, err
+	}
+	r.own[pid]++
+	r.changed.Broadcast()
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.own[pid]--; r.own[pid] == 0 {
+			delete(r.own, pid)
+		}
+		r.changed.Broadcast()
+	}, nil
+}
+
+func (r *reaper) run() {
+	for {
+		pid := platform.EndedChild()
+		r.mu.Lock()
+		switch {
+		case pid == 0 && len(r.own) == 0, r.own[pid] > 0:
+			r.changed.Wait()
+		case pid != 0:
+			platform.Reap(pid)
+		}
+		r.mu.Unlock()
+	}
+}

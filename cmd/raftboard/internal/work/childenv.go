@@ -1,0 +1,99 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+)
+
+// childEnv is the environment of a command that works under a lease. The prerequisites go into a
+// file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
+func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanUp func(), err error) {
+	needs, cleanUp := os.DevNull, func() {}
+	if len(held.Needs()) > 0 {
+		if needs, err = writeNeeds(held.Needs()); err != nil {
+			return nil, nil, fmt.Errorf("writing the list of prerequisites (TMPDIR says where): %w", err)
+		}
+		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
+	}
+	loop := held.Loop()
+	handle := lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
+	env = append(a.connectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
+		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
+		"RAFTBOARD_NEEDS_FILE="+needs)
+	if list := urls.current(held.Context()); list != "" {
+		env = append(env, "RAFTBOARD_URL="+list)
+	}
+	return env, cleanUp, nil
+}
+
+// connectionEnv lets another process reach the same board under the same name.
+func (a *app) connectionEnv() []string {
+	as := a.g.As
+	if as == "" && a.g.Token+a.g.TokenFile+a.g.TLS.Cert == "" { // HTTP does not know the system's user
+		as, _ = a.g.WhoAmI() // the connection has checked it
+	}
+	return append(append(os.Environ(), a.g.SecureEnv()...), "RAFTBOARD_BOARD="+a.g.Board, "RAFTBOARD_AS="+as,
+		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.Endpoints, ","))
+}
+
+func writeNeeds(needs []*boardpb.Need) (path string, err error) {
+	var lines []byte
+	for _, need := range needs {
+		lines = fmt.Appendf(lines, "%s\t%s\n", need.GetKey(), need.GetResultRef())
+	}
+	file, err := os.CreateTemp("", "raftboard-needs-")
+	if err != nil {
+		return "", err
+	}
+	_, err = file.Write(lines)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return "", errors.Join(err, os.Remove(file.Name()))
+	}
+	return cli.FromRoot(file.Name()), nil
+}
+
+// urlsLast is how long a worker uses a list of URLs before it asks again, because it may outlive all of its first nodes.
+const urlsLast = 30 * time.Second
+
+// nodeURLs finds the value of RAFTBOARD_URL for the commands. A nil one leaves the variable as it is.
+type nodeURLs struct {
+	cluster *client.Cluster
+
+	mu    sync.Mutex
+	list  string
+	asked time.Time
+}
+
+// urlsToFind returns nil if the user has set the variable. But if --endpoints overrides
+// RAFTBOARD_ENDPOINTS, the inherited URLs belong to another cluster.
+func (a *app) urlsToFind() *nodeURLs {
+	inherited := strings.ReplaceAll(cli.Getenv("RAFTBOARD_ENDPOINTS"), " ", "")
+	if cli.Getenv("RAFTBOARD_URL") != "" && (inherited == "" || inherited == strings.Join(a.g.Endpoints, ",")) {
+		return nil
+	}
+	return &nodeURLs{cluster: a.remote.Conn.Cluster()}
+}
+
+// current returns the URLs, separated by commas. It keeps the old ones if no node answers.
+func (u *nodeURLs) current(ctx context.Context) string {
+	if u == nil {
+		return ""
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if time.Since(u.asked) > urlsLast {
+		u.list, u.asked = cmp.Or(strings.Join(u.cluster.HTTPURLs(ctx), ","), u.list), time.Now()
+	}
+	return u.list
+}

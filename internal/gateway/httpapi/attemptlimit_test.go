@@ -1,0 +1,47 @@
+package httpapi_test
+
+import (
+	"testing"
+	"time"
+
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
+)
+
+func TestAClaimsMaxAttemptsParksTheItem(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		const limited = `{"next":"claims/*","max_attempts":1,"ttl_ms":1000}`
+		c.call(200, "POST /items", threeItems)
+		c.call(200, c.call(200, "POST /claims", `{"key":"claims/a","max_attempts":1}`).leaseRoute("release"), `{"refund":true}`)
+		a := c.call(200, "POST /claims", `{"key":"claims/a","max_attempts":1,"wait_ms":1000}`).want(`{"attempt":1}`)
+		c.call(200, "GET /claims", "").want(`{"claims":[{"key":"claims/a","max_attempts":1}]}`)
+		c.call(200, a.leaseRoute("fail"), `{"retry_after_ms":1}`)
+		complete := c.call(200, "POST /claims", `{"key":"claims/lock"}`).leaseRoute("complete")
+		c.call(400, complete, `{"max_attempts":1}`)
+		c.call(200, complete, limited).want(`{"claim":{"key":"claims/b"}}`)
+		c.call(200, "POST /claims", limited).want(`{"key":"claims/c"}`)
+		time.Sleep(time.Minute)
+		c.call(200, "GET /claims?state=parked", "").want(`{"claims":[{"key":"claims/a"},{"key":"claims/b"},{"key":"claims/c"}]}`)
+	})
+}
+
+func TestMaxAttemptsIsRefusedAtFeatureLevel2(t *testing.T) {
+	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}, func(_ *testing.T, c *session) {
+		c.call(409, "POST /claims", `{"key":"claims/a","max_attempts":1,"wait_ms":1000}`).want(`{"code":"not_active"}`)
+		a := c.call(200, "POST /claims", `{"key":"claims/a"}`)
+		c.call(200, a.leaseRoute("complete"), `{"next":"claims/*","max_attempts":1}`).want(`{"outcome":"ok","claim":{"code":"not_active"}}`)
+	})
+}
+
+func TestAGivenZeroIsNotTakenForAnAbsentCondition(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", threeItems)
+		c.call(400, "POST /txn", `{"ops":[{"delete":{"key":"claims/b","if_version":0}}]}`)
+		c.call(200, "POST /txn", `{"ops":[{"delete":{"key":"claims/b","if_version":1}}]}`)
+		c.call(400, "POST /phase-conflicts/c-1/settle", `{"keep":true,"if_version":0}`).want(`{"field":"if_version"}`)
+		key := "/keys/claims/a?if_version=1&lease=" + c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
+		c.call(400, "PUT "+key+"&generation=0", "1").want(`{"field":"generation"}`)
+		c.call(400, "DELETE "+key+"&generation=2", "").want(`{"field":"generation"}`)
+		c.call(200, "DELETE "+key+"&generation=1", "")
+	})
+}
