@@ -1,13 +1,17 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
 )
 
 // etag names a version. It includes the incarnation because a restored board reuses version numbers.
@@ -30,33 +34,60 @@ func badETag(header, text string) error {
 	return badRequest(header, "send the ETag of a GET, a version from 1 on, or *; If-None-Match: * creates a key", "%s cannot be `%.80s`", header, text)
 }
 
+// constant: a member of a list of tags. A quoted tag may hold commas.
+var listedTag = regexp.MustCompile(`(?:W/)?"[^"]*"|[^,\s]+`)
+
+// parseETags returns the tags of a header that a node can have made, the oldest first. A quoted tag of
+// another server is valid but matches no version. An empty or unquoted one, or a quoted *, is a script's mistake.
+func parseETags(header, list string) (tags []stamp, err error) {
+	members := listedTag.FindAllString(list, -1)
+	if len(members) == 0 {
+		return nil, badETag(header, list)
+	}
+	for _, text := range members {
+		quoted := strings.TrimPrefix(text, "W/")
+		if tag, ok := parseETag(text); ok {
+			tags = append(tags, tag)
+		} else if len(quoted) <= 2 || quoted == `"*"` || quoted[0] != '"' || quoted[len(quoted)-1] != '"' {
+			return nil, badETag(header, list)
+		}
+	}
+	slices.SortStableFunc(tags, func(a, b stamp) int { return cmp.Compare(a.number, b.number) })
+	return tags, nil
+}
+
+func noTagOfThisBoard() error {
+	return statusError{refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: "If-Match",
+		Message: "If-Match names no ETag of this board", Hint: "GET the key, and send its ETag in the header If-Match"}), http.StatusPreconditionFailed}
+}
+
+func namesVersion(tags []stamp, current stamp) bool {
+	return slices.Contains(tags, current) || slices.Contains(tags, stamp{number: current.number})
+}
+
 // listsETag reports whether a header of a GET, which may hold several tags, names the current version.
 func listsETag(header, list string, current stamp) (found bool, err error) {
 	if list == "" || list == "*" {
 		return list == "*", nil
 	}
-	for text := range strings.SplitSeq(list, ",") {
-		tag, ok := parseETag(text)
-		if !ok {
-			return false, badETag(header, list)
-		}
-		found = found || tag == current || tag == stamp{number: current.number}
-	}
-	return found, nil
+	tags, err := parseETags(header, list)
+	return namesVersion(tags, current), err
 }
 
 // conditional is embedded in the input of a write that depends on a version.
 type conditional struct {
-	IfMatch     string  `header:"If-Match" doc:"The ETag or version that you read, or * for any that exists. Fails with 412."`
+	IfMatch     string  `header:"If-Match" doc:"The ETag or version that you read, a list of them, or * for any that exists. Fails with 412."`
 	IfNoneMatch string  `header:"If-None-Match" doc:"On a PUT, * creates the key. Fails with 412."`
 	IfVersion   *string `query:"if_version" doc:"The version that you read. On a PUT, 0 creates the key and * overwrites it. Fails with 409."`
 }
 
 // A condition is what a write demands. The zero value demands nothing.
 type condition struct {
-	stamp             // the version; with 0 the key must be absent
-	anyVersion bool   // the version does not matter
-	source     string // the header or parameter that it came from
+	stamp              // the version; with 0 the key must be absent
+	anyVersion bool    // the version does not matter
+	source     string  // the header or parameter that it came from
+	later      []stamp // the other versions in If-Match, the oldest first
+	unwanted   []stamp // the versions in If-None-Match
 }
 
 func (in conditional) parse() (condition, error) {
@@ -66,15 +97,16 @@ func (in conditional) parse() (condition, error) {
 	case in.IfMatch == "*":
 		return condition{anyVersion: true, source: "If-Match"}, nil
 	case in.IfMatch != "":
-		tag, ok := parseETag(in.IfMatch)
-		if !ok {
-			return condition{}, badETag("If-Match", in.IfMatch)
+		tags, err := parseETags("If-Match", in.IfMatch)
+		if len(tags) == 0 {
+			return condition{}, cmp.Or(err, noTagOfThisBoard())
 		}
-		return condition{stamp: tag, source: "If-Match"}, nil
+		return condition{stamp: tags[0], later: tags[1:], source: "If-Match"}, nil
 	case in.IfNoneMatch == "*":
 		return condition{source: "If-None-Match"}, nil
 	case in.IfNoneMatch != "":
-		return condition{}, badRequest("If-None-Match", "name the version that you read in If-Match", "a write takes only * in If-None-Match")
+		tags, err := parseETags("If-None-Match", in.IfNoneMatch)
+		return condition{unwanted: tags}, err
 	case in.IfVersion == nil:
 		return condition{}, nil
 	case *in.IfVersion == "*":
@@ -87,8 +119,43 @@ func (in conditional) parse() (condition, error) {
 	return condition{stamp: stamp{number: version}, source: "if_version"}, nil
 }
 
+// bind ties the request to the incarnation that the condition names. From a list it first drops the tags of
+// other incarnations.
+func (c *condition) bind(q *request) error {
+	tags := append([]stamp{c.stamp}, c.later...)
+	if slices.ContainsFunc(c.later, func(tag stamp) bool { return tag.incarnation != c.incarnation }) {
+		_, _, err := q.board.Describe(q.r.Context(), client.ReadOptions{})
+		if err != nil {
+			return err
+		}
+		tags = slices.DeleteFunc(tags, func(tag stamp) bool { return tag.incarnation != "" && tag.incarnation != q.board.Incarnation() })
+	}
+	if len(tags) == 0 {
+		return noTagOfThisBoard()
+	}
+	c.stamp, c.later = tags[0], tags[1:]
+	return q.bind(c.incarnation)
+}
+
+// write calls send with the oldest version that the condition accepts, and again while a conflict shows
+// that the key is at a later one of them. The keys of those commands follow from the caller's, so a
+// retry takes the same steps.
+func (c condition) write(q *request, send func(version uint64) (*boardpb.Result, error)) (*boardpb.Result, error) {
+	for version := c.number; ; {
+		res, err := send(version)
+		listed := slices.ContainsFunc(c.later, func(tag stamp) bool { return tag.number == res.GetVersion() })
+		if res.GetOutcome() != boardpb.Outcome_OUTCOME_CONFLICT || res.Field == "deleted" || res.Version <= version || !listed {
+			return res, err
+		}
+		version = res.Version
+		if q.idempotencyKey != "" {
+			q.useIdempotencyKey(lease.NextKey(q.idempotencyKey))
+		}
+	}
+}
+
 // explain gives a refused PUT or DELETE the status and the hint that fit the request.
-func (c condition) explain(err error) error {
+func (c condition) explain(q *request, err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok {
 		return err
@@ -114,7 +181,7 @@ func (c condition) explain(err error) error {
 	default:
 		return err
 	}
-	if c.source == "" {
+	if c.source == "" && (refused.Result.Field == "deleted" || !namesVersion(c.unwanted, stamp{q.board.Incarnation(), refused.Result.Version})) {
 		return err
 	}
 	return statusError{err, http.StatusPreconditionFailed}

@@ -129,11 +129,14 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 		return nil, badRequest("Accept", "leave them out, or send Accept: application/json", "limit and wait_ms do not apply to a stream")
 	}
 	f, err := in.open(q, streams)
+	if streams {
+		if err == nil {
+			err = streamEvents(f, in.Snapshot)
+		}
+		return nil, keepReconnecting(q, err)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if streams {
-		return nil, streamEvents(f, in.Snapshot)
 	}
 	for {
 		answer, err := in.answerPage(f, 0)

@@ -48,6 +48,12 @@ func FuzzConditions(f *testing.F) {
 		if err != nil {
 			return
 		}
+		if noneMatch != "" && noneMatch != "*" {
+			if c.anyVersion || c.number != 0 {
+				t.Errorf("%+v lets a PUT replace a value: %+v", in, c)
+			}
+			return
+		}
 		if c.anyVersion != (sent == "*") || (c.source == "") != (in == conditional{}) {
 			t.Errorf("%+v was weakened to %+v", in, c)
 		}

@@ -73,7 +73,7 @@ func TestConditionsDecideWhetherAWriteHappens(t *testing.T) {
 		c.call(200, "GET /stats", "").want(`{"persistent_conflicts":1}`)
 		c.call(200, "PUT"+key+"?if_version=*", "3")
 		c.call(200, "PUT"+key, "4", "If-Match: *").want(`{"version":4,"results":null}`)
-		for _, header := range []string{"If-Match:", `If-Match: ""`, "If-Match: 0", `If-Match: "3", "4"`, "If-None-Match: 3", "If-None-Match: *"} {
+		for _, header := range []string{"If-Match:", `If-Match: ""`, "If-Match: 0", "If-None-Match: 3", "If-None-Match: *"} {
 			c.call(400, "DELETE"+key, "", header)
 		}
 		c.call(400, "DELETE"+key+"?if_version=", "")

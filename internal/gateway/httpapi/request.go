@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -90,19 +91,28 @@ func (q *request) prepare() error {
 		q.board = q.caller.Client.BoardOf(name, incarnation)
 	}
 	if q.endpoint.method != http.MethodGet {
-		if q.idempotencyKey, err = q.singleHeader(headerIdempotencyKey); q.idempotencyKey != "" {
-			q.ctx, q.replay = caller.TrackReplay(q.ctx, q.idempotencyKey)
-			q.ctx = client.WithIdempotencyKey(q.ctx, q.idempotencyKey)
+		var key string
+		if key, err = q.singleHeader(headerIdempotencyKey); key != "" {
+			q.useIdempotencyKey(caller.IdempotencyKey(key))
 		}
 	}
 	return err
 }
 
-// singleHeader returns a header that may be absent, but neither empty nor repeated.
+func (q *request) useIdempotencyKey(key string) {
+	q.idempotencyKey = key
+	q.ctx, q.replay = caller.TrackReplay(q.ctx, key)
+	q.ctx = client.WithIdempotencyKey(q.ctx, key)
+}
+
+// singleHeader returns a header that may be absent, but neither empty nor, unless it is a list, repeated.
 func (q *request) singleHeader(name string) (string, error) {
 	switch values := q.r.Header.Values(name); {
 	case len(values) == 0:
 		return "", nil
+	case len(values) > 1 && (name == "If-Match" || name == "If-None-Match"): // a list may stand on several lines
+		list := strings.Join(values, ", ")
+		return list, checkText(name, list)
 	case len(values) > 1 || values[0] == "":
 		return "", badRequest(name, "send it once and with a value, or leave it out", "the header %s is empty or repeated", name)
 	default:

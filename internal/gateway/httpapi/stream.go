@@ -75,6 +75,21 @@ func streamEvents(f *feed, snapshot bool) error {
 	return errAnswered
 }
 
+// keepReconnecting answers a passing refusal with a stream that ends at once, because EventSource never
+// tries again after a status other than 200. It sends no-cache with every request, and Last-Event-ID
+// once it has one. Other readers get the status.
+func keepReconnecting(q *request, refusal error) error {
+	reconnects := q.r.Header.Get("Last-Event-ID") != "" || q.r.Header.Get("Cache-Control") == "no-cache"
+	status := problem.Status(resultOf(refusal))
+	if !reconnects || status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests {
+		return refusal
+	}
+	if s := (&eventStream{feed: &feed{q: q}}); s.begin() == nil {
+		s.end(refusal)
+	}
+	return errAnswered
+}
+
 func (s *eventStream) begin() error {
 	s.begun = true
 	h := s.q.w.Header()

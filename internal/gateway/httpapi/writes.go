@@ -3,6 +3,8 @@ package httpapi
 import (
 	"cmp"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/jsonform"
@@ -102,22 +104,25 @@ type setKeyInput struct {
 func setKey(q *request, in *setKeyInput) (jsonform.Object, error) {
 	cond, condErr := in.parse()
 	op, held, err := in.operation(q)
-	if err = cmp.Or(condErr, err, q.bind(cond.incarnation)); err != nil {
+	if err = cmp.Or(condErr, err, cond.bind(q)); err != nil {
 		return nil, err
 	}
-	op.IfVersion, op.Overwrite = cond.number, cond.anyVersion
-	var res *boardpb.Result
-	if in.IfMatch == "*" {
-		exists := &boardpb.Guard{Test: &boardpb.Guard_Exists{Exists: in.Key}}
-		res, err = q.doGuarded(held, in.inLoop, exists, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: op}})
-	} else {
-		res, err = q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}})
-	}
+	res, err := cond.write(q, func(version uint64) (*boardpb.Result, error) {
+		if version != cond.number {
+			op = proto.CloneOf(op) // the node may still hold the earlier command
+		}
+		op.IfVersion, op.Overwrite = version, cond.anyVersion
+		if in.IfMatch == "*" {
+			exists := &boardpb.Guard{Test: &boardpb.Guard_Exists{Exists: in.Key}}
+			return q.doGuarded(held, in.inLoop, exists, &boardpb.TxnOp{Op: &boardpb.TxnOp_Set{Set: op}})
+		}
+		return q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Set{Set: op}})
+	})
 	if res.GetVersion() > 0 {
 		q.w.Header().Set("ETag", etag(q.board.Incarnation(), res.Version))
 	}
 	answer, err := written(res, err)
-	return answer, cond.explain(err)
+	return answer, cond.explain(q, err)
 }
 
 type appendItemInput struct {
@@ -145,24 +150,26 @@ type deleteKeyInput struct {
 func deleteKey(q *request, in *deleteKeyInput) (jsonform.Object, error) {
 	cond, condErr := in.parse()
 	held, err := q.parseLease(in.Lease)
-	if err = cmp.Or(condErr, err, q.bind(cond.incarnation)); err != nil {
+	if err = cmp.Or(condErr, err, cond.bind(q)); err != nil {
 		return nil, err
 	}
-	if cond.source != "" && cond.number == 0 && !cond.anyVersion { // the board would delete any version
-		return nil, badRequest(cond.source, "name the version that you read, or send no condition", "a delete cannot demand that the key is absent")
+	if cond.source != "" && cond.number == 0 && !cond.anyVersion || len(cond.unwanted) > 0 { // the board would delete any version
+		return nil, badRequest(cmp.Or(cond.source, "If-None-Match"), "name the version that you read, or send no condition",
+			"a delete cannot demand that the key is absent, or that it is not at a version")
 	}
-	op := &boardpb.Delete{Key: in.Key, IfVersion: cond.number}
-	if op.Generation, err = generationOf(in.Key, in.Generation, held); err != nil {
+	generation, err := generationOf(in.Key, in.Generation, held)
+	if err != nil {
 		return nil, err
 	}
-	var res *boardpb.Result
-	if held != nil && held.Key != in.Key {
-		res, err = q.doGuarded(held, in.inLoop, holds(held), &boardpb.TxnOp{Op: &boardpb.TxnOp_Delete{Delete: op}})
-	} else {
-		res, err = q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}})
-	}
+	res, err := cond.write(q, func(version uint64) (*boardpb.Result, error) {
+		op := &boardpb.Delete{Key: in.Key, IfVersion: version, Generation: generation}
+		if held != nil && held.Key != in.Key {
+			return q.doGuarded(held, in.inLoop, holds(held), &boardpb.TxnOp{Op: &boardpb.TxnOp_Delete{Delete: op}})
+		}
+		return q.doUnder(held, in.inLoop, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}})
+	})
 	answer, err := written(res, err)
-	return answer, cond.explain(err)
+	return answer, cond.explain(q, err)
 }
 
 type runTxnInput struct {
