@@ -227,7 +227,7 @@ func Remember(x *state.Txn, r *boardpb.Result, hash [16]byte) {
 // numbersOf is what the body does not say of one of several answers: one number, or 64 of them would
 // not fit; of a file its own and its version, of a directory 0 and how many files were in it.
 func numbersOf(c *boardpb.Command, i int, one *boardpb.Result) []uint64 {
-	if c.GetClaim() != nil {
+	if c.GetClaim() != nil || c.GetWaitCancel() != nil {
 		return []uint64{one.Generation}
 	}
 	op := c.GetTxn().GetOps()[i]

@@ -33,6 +33,7 @@ var (
 			return firstBad(checkDuration("duration_ms", o.DurationMs), checkWait(c, o.WaitMs, state.MaxWaitMs), checkConfirm(o.ConfirmMs, o.WaitMs))
 		}})
 	waitCancelOp = newOp(operation[*boardpb.WaitCancel]{role: writers, flags: needsLoop, reach: noKeys[*boardpb.WaitCancel], apply: WaitCancel,
+		recall: func(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) { r.Holder, r.Results = k.Who, keptGrants(k) },
 		check: func(o *boardpb.WaitCancel) *boardpb.Result {
 			if (o.Seq > 0) == (o.IdempotencyKey != "") {
 				return bad("seq", "either the seq or the idempotency key of a claim that waits")
@@ -195,11 +196,16 @@ func WaitCancel(x *state.Txn, o *boardpb.WaitCancel) *boardpb.Result {
 	if k == nil {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "wait"}
 	}
-	r := &boardpb.Result{Outcome: k.Outcome, Code: k.Code, Key: k.Key, Generation: k.Generation, Version: k.Version, Holder: k.Who}
+	return &boardpb.Result{Outcome: k.Outcome, Code: k.Code, Key: k.Key, Generation: k.Generation, Version: k.Version, Holder: k.Who,
+		Results: keptGrants(k)}
+}
+
+// keptGrants are the generations that a claim of several keys was granted.
+func keptGrants(k *boardpb.Kept) (grants []*boardpb.Result) {
 	if k.Outcome == boardpb.Outcome_OUTCOME_OK && k.Field == "" { // a wait for news grants nothing, and its numbers are of files
 		for _, generation := range k.Numbers {
-			r.Results = append(r.Results, &boardpb.Result{Outcome: k.Outcome, Generation: generation})
+			grants = append(grants, &boardpb.Result{Outcome: k.Outcome, Generation: generation})
 		}
 	}
-	return r
+	return grants
 }
