@@ -42,6 +42,7 @@ func (n *Node) leadLoop() {
 		case <-changed:
 		case a := <-ticks.answer: // it comes after the change, and the next tick may be due at once
 			if ticks.answer = nil; a.err != nil {
+				ticks.before = [16]byte{}
 				continue
 			}
 		case <-commits.due.C:
@@ -102,6 +103,7 @@ type ticker struct {
 	answer <-chan answer // of the tick that is on its way, or nil
 	at     time.Duration // monotonic, of the last one
 	writes uint64        // Node.writes at that time
+	before [16]byte      // the digest of the records that it found, if they were overdue
 }
 
 // proposeIfDue proposes a tick whenever a deadline is pending and a second has passed since
@@ -116,7 +118,13 @@ func (k *ticker) proposeIfDue(n *Node) {
 	_, deadline := v.Deadline()
 	now, writes := n.clock.source.Mono(), n.writes.Load()
 	compare := writes != k.writes && now-k.at >= compareEach
-	if !compare && !v.Overdue() && !(deadline && n.clock.sinceStamp() >= tickAfter) {
+	// Below feature level 3, a wait can stay overdue. A tick that changed nothing is not repeated at once.
+	var records [16]byte
+	if v.Overdue() {
+		records = v.RecordsDigest()
+	}
+	urgent := v.Overdue() && records != k.before
+	if !compare && !urgent && (!deadline || n.clock.sinceStamp() < tickAfter) {
 		return
 	}
 	sum := v.Digest()
@@ -129,7 +137,7 @@ func (k *ticker) proposeIfDue(n *Node) {
 	p := newProposal(context.Background(), data)
 	if n.queue.push(p, true) == nil {
 		n.queue.poke()
-		k.answer, k.at, k.writes = p.answer, now, writes
+		k.answer, k.at, k.writes, k.before = p.answer, now, writes, records
 	}
 }
 
