@@ -29,11 +29,17 @@ func (r *queueRig) board() *state.Board { return r.fsm.View().Board("default") }
 
 func (r *queueRig) apply(c *boardpb.Command) *boardpb.Result {
 	r.t.Helper()
-	entry := r.entry(c)
-	got := r.fsm.Apply(entry).(*Applied).Results[0]
+	got := r.applyToBoth(c)
 	if got.Code == boardpb.Code_CODE_INTERNAL {
 		r.t.Fatalf("%v: %v", c, got)
 	}
+	return got
+}
+
+func (r *queueRig) applyToBoth(c *boardpb.Command) *boardpb.Result {
+	r.t.Helper()
+	entry := r.entry(c)
+	got := r.fsm.Apply(entry).(*Applied).Results[0]
 	if r.twin != nil {
 		if r.twin.Apply(entry); r.twin.View().Digest() != r.fsm.View().Digest() {
 			r.t.Fatalf("a machine restored from a snapshot differs after %v", c)
@@ -44,6 +50,11 @@ func (r *queueRig) apply(c *boardpb.Command) *boardpb.Result {
 
 func (r *queueRig) run(format string, args ...any) *boardpb.Result {
 	r.t.Helper()
+	return r.apply(r.command(format, args...))
+}
+
+func (r *queueRig) command(format string, args ...any) *boardpb.Command {
+	r.t.Helper()
 	toks, err := tokens(fmt.Sprintf(format, args...))
 	c, line := &boardpb.Command{Actor: everyRole()}, newCall(toks)
 	c.Actor.Principal, c.IdempotencyKey = "w1", line.opt("key")
@@ -53,7 +64,7 @@ func (r *queueRig) run(format string, args ...any) *boardpb.Result {
 	if !isCluster(c) {
 		c.Board, c.Loop = "default", r.loop
 	}
-	return r.apply(c)
+	return c
 }
 
 func (r *queueRig) must(format string, args ...any) *boardpb.Result {

@@ -14,8 +14,7 @@ import (
 func Serve(x *state.Txn) (rest []string) {
 	keys := x.ChangedLeases()
 	if x.AtLevel(state.Level3) {
-		keys = slices.DeleteFunc(keys, func(key string) bool { return !mayEndAWait(x, key) })
-		sortByUrgency(x, keys)
+		keys = byUrgency(x, keys, mayEndAWait)
 	}
 	return ServeRest(x, keys)
 }
@@ -33,8 +32,8 @@ func ServeRest(x *state.Txn, keys []string) (rest []string) {
 }
 
 // mayEndAWait leaves out the changes that no waiting claim cares about, such as a renewal.
-func mayEndAWait(x *state.Txn, key string) bool {
-	switch l := x.Lease(key); l.Status() {
+func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
+	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		return false
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
@@ -136,18 +135,21 @@ func claimAllOrNone(x *state.Txn, o *boardpb.Claim) *boardpb.Result {
 	}
 }
 
-// sortByUrgency makes waiting claims get the items that new claims would get.
-func sortByUrgency(x *state.Txn, keys []string) {
+// byUrgency sorts the wanted keys in place, so that waiting claims get the items that new claims would get.
+func byUrgency(x *state.Txn, keys []string, wanted func(*state.Txn, string, *boardpb.Lease) bool) []string {
 	type item struct {
-		key   string
-		lease *boardpb.Lease
+		key      string
+		priority uint32
+		position uint64
 	}
-	items := make([]item, len(keys))
-	for i, key := range keys {
-		items[i] = item{key, x.Lease(key)}
+	var items []item
+	for _, key := range keys {
+		if l := x.Lease(key); wanted(x, key, l) {
+			items = append(items, item{key, state.Priority(l), l.GetQueuePos()})
+		}
 	}
 	slices.SortFunc(items, func(a, b item) int {
-		if order := state.CompareQueued(a.lease, b.lease); order != 0 {
+		if order := cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.position, b.position)); order != 0 {
 			return order
 		}
 		return cmp.Compare(a.key, b.key)
@@ -155,4 +157,5 @@ func sortByUrgency(x *state.Txn, keys []string) {
 	for i, it := range items {
 		keys[i] = it.key
 	}
+	return keys[:len(items)]
 }

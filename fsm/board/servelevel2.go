@@ -10,7 +10,7 @@ import (
 // serveFreeKeys is Serve below feature level 3. It stops at a key as soon as that is held.
 func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 	if len(keys) > 1 && x.AtLevel(state.Level2) {
-		sortByUrgency(x, keys)
+		keys = byUrgency(x, keys, func(*state.Txn, string, *boardpb.Lease) bool { return true })
 	}
 	var patterns []state.Pattern
 	many, patternsOf := len(keys) > manyKeys, -1

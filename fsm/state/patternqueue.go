@@ -28,11 +28,10 @@ type patternQueue struct {
 }
 
 type patternQueues struct {
-	all      []*patternQueue
-	byPrefix map[string][]*patternQueue
-	lengths  []int  // of those prefixes, rising
-	clock    uint64 // counts changes and claims
-	swept    uint64 // the clock at the last sweep
+	all       []*patternQueue
+	byPattern patternMap[*patternQueue]
+	clock     uint64 // counts changes and claims
+	swept     uint64 // the clock at the last sweep
 }
 
 // FirstMatching is the key of the most urgent ready item of a pattern behind a position, or "". It also
@@ -46,12 +45,11 @@ func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardp
 func (b *board) patternQueue(p Pattern) *patternQueue {
 	c, prefix := &b.patterns, p.Prefix()
 	c.clock++
-	for _, q := range c.byPrefix[prefix] {
-		if q.pattern.text == p.text {
-			q.used = c.clock
-			return q
-		}
+	if q := c.byPattern.get(p); q != nil {
+		q.used = c.clock
+		return q
 	}
+	c.byPattern.meter = b.meter
 	q := &patternQueue{pattern: p, used: c.clock}
 	l := new(boardpb.Lease)
 	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
@@ -80,14 +78,8 @@ func (q *patternQueue) follow(l *boardpb.Lease, sign int) {
 }
 
 func (c *patternQueues) add(q *patternQueue) {
-	if c.byPrefix == nil {
-		c.byPrefix = map[string][]*patternQueue{}
-	}
-	prefix := q.pattern.Prefix()
-	c.all, c.byPrefix[prefix] = append(c.all, q), append(c.byPrefix[prefix], q)
-	if at, found := slices.BinarySearch(c.lengths, len(prefix)); !found {
-		c.lengths = slices.Insert(c.lengths, at, len(prefix))
-	}
+	c.all = append(c.all, q)
+	c.byPattern.add(q.pattern, q)
 }
 
 // follow adds a lease record to the queues that match it, or with sign -1 takes it out.
@@ -95,16 +87,7 @@ func (c *patternQueues) follow(l *boardpb.Lease, sign, items int) {
 	if len(c.all) == 0 {
 		return
 	}
-	for _, n := range c.lengths {
-		if n > len(l.Key) {
-			break
-		}
-		for _, q := range c.byPrefix[l.Key[:n]] {
-			if q.pattern.Match(l.Key) {
-				q.follow(l, sign)
-			}
-		}
-	}
+	c.byPattern.matching(l.Key, func(q *patternQueue) { q.follow(l, sign) })
 	c.clock++
 	c.sweep(items)
 }
@@ -116,7 +99,7 @@ func (c *patternQueues) sweep(items int) {
 	}
 	all := c.all
 	slices.SortFunc(all, func(a, b *patternQueue) int { return int(b.used - a.used) })
-	*c = patternQueues{clock: c.clock, swept: c.clock}
+	*c = patternQueues{clock: c.clock, swept: c.clock, byPattern: patternMap[*patternQueue]{meter: c.byPattern.meter}}
 	room := patternQueueCopies * items
 	for _, q := range all[:min(len(all), maxPatternQueues)] {
 		if room -= int(q.counts.Ready); room < 0 || c.clock-q.used > uint64(items+patternQueueIdle) {

@@ -50,7 +50,7 @@ type waitOrder struct {
 	loops map[string][]uint64
 	ids   map[string]uint64
 
-	byPattern patternWaits // those of next once more
+	byPattern patternMap[*patternLine] // those of next once more
 
 	watched  map[uint64][]Watched // by number: what waits for news watch beside files, if anything
 	patterns int                  // in watched
@@ -80,7 +80,7 @@ func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
 		change(key + "\x00" + numberKey(w.Number))
 	}
 	if w.Next != nil {
-		b.wanted.byPattern.follow(w, there)
+		b.followPatternWait(w, there)
 	}
 	d := Deadline{w.UntilTMs, b.name, DeadlineWait, strconv.FormatUint(w.Number, 10)}
 	if there {

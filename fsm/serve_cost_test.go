@@ -1,0 +1,143 @@
+package fsm
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+func newRoomyQueue(t testing.TB) *queueRig {
+	r := newQueueRig(t)
+	r.do(levelOf(state.Level3))
+	r.must("board.set default max_board=%d claims/* leased ; facts/** append ; plan shared ; results/*/** owned", 1<<30)
+	return r
+}
+
+// fanOut is a board on which one completion unblocks many items while many claims wait.
+type fanOut struct {
+	items, waits int
+	pattern      string // of the waits, with %d for the number of each
+}
+
+// entries prepares the board, and returns the entry of the completion.
+func (f fanOut) entries(r *queueRig) []*raft.Log {
+	r.must("enqueue claims/setup 1")
+	r.must("claim claims/setup")
+	r.postMany(f.items, &boardpb.Item{Key: "claims/job-%d", Needs: []string{"claims/setup"}})
+	for i := range f.waits {
+		next := &boardpb.ClaimNext{Pattern: f.pattern, WaitMs: 60_000}
+		if f.pattern != "claims/*" {
+			next.Pattern = fmt.Sprintf(f.pattern, i)
+		}
+		c := on("w1", r.open("w1", fmt.Sprint(i)), 1, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: next}})
+		if got := r.apply(c); got.Outcome != boardpb.Outcome_OUTCOME_PENDING {
+			r.t.Fatal(got)
+		}
+	}
+	return []*raft.Log{r.entry(r.command("complete claims/setup gen=1"))}
+}
+
+// fanIn is a board with 20 items that need the same items. Those are completed 128 to an entry.
+type fanIn struct{ needs int }
+
+func (f fanIn) entries(r *queueRig) (logs []*raft.Log) {
+	parts := r.postMany(f.needs, &boardpb.Item{Key: "claims/part-%d"})
+	for i := range 20 {
+		r.postMany(1, &boardpb.Item{Key: fmt.Sprintf("claims/sum-%d-%%d", i), Needs: parts})
+	}
+	var completions []*boardpb.Command
+	for _, key := range parts {
+		r.must("claim %s", key)
+		completions = append(completions, r.command("complete %s gen=1", key))
+	}
+	for batch := range slices.Chunk(completions, 128) {
+		logs = append(logs, r.entry(batch...))
+	}
+	return logs
+}
+
+type queueShape interface{ entries(*queueRig) []*raft.Log }
+
+// workOf counts the work of a shape's entries, and checks how many items they leave held and ready.
+func workOf(t *testing.T, shape queueShape, held, ready int) uint64 {
+	t.Helper()
+	r := newRoomyQueue(t)
+	logs := shape.entries(r)
+	before := r.fsm.machine.state.Work()
+	r.fsm.ApplyBatch(logs)
+	work := r.fsm.machine.state.Work() - before
+	if c := r.board().Counts()[0]; c.Held != uint64(held) || c.Ready != uint64(ready) {
+		t.Fatalf("%+v left %v, want %d held and %d ready", shape, c, held, ready)
+	}
+	return work
+}
+
+func TestServingClaimsCostsTheItemsPlusTheGrants(t *testing.T) {
+	const items, waits = 4000, 1000
+	alone := workOf(t, fanOut{items: items}, 0, items)
+	for pattern, granted := range map[string]int{"claims/*": waits, "claims/*-%d": waits, "claims/other-%d*": 0} {
+		work := workOf(t, fanOut{items, waits, pattern}, granted, items-granted)
+		if most := alone + 5*items + 120*uint64(granted); work > most {
+			t.Errorf("with %d claims of %s, the completion took %d units of work, and %d without; want at most %d", waits, pattern, work, alone, most)
+		}
+	}
+}
+
+func TestTenTimesThePrerequisitesCostTenTimesTheWork(t *testing.T) {
+	if few, many := workOf(t, fanIn{100}, 0, 20), workOf(t, fanIn{1000}, 0, 20); many > 11*few {
+		t.Errorf("100 prerequisites took %d units of work, and 1,000 took %d", few, many)
+	}
+}
+
+func TestAnItemWithManyPrerequisitesHasTheSameDigestAfterARestore(t *testing.T) {
+	r := newRoomyQueue(t)
+	parts := r.postMany(100, &boardpb.Item{Key: "claims/part-%d"})
+	r.postMany(1, &boardpb.Item{Key: "claims/sum-%d", Needs: parts})
+	for i := range parts {
+		key := r.finishNext("claims/part-*")
+		if i%10 == 0 {
+			r.must("reopen %s", key)
+			r.must("enqueue claims/after-%d 1 needs=claims/sum-0", i)
+			r.twin = r.restored() // it hashes each record whole, and checks the snapshot's digest
+		}
+	}
+}
+
+// BenchmarkUnblocking reports the CPU time of the slowest entry and of all entries, with the garbage collector's part.
+func BenchmarkUnblocking(b *testing.B) {
+	for _, bench := range []struct {
+		name  string
+		shape queueShape
+	}{
+		{"10000 items for 1000 claims", fanOut{10_000, 1000, "claims/*"}},
+		{"10000 items for 1000 patterns", fanOut{10_000, 1000, "claims/*-%d"}},
+		{"100000 items for 1000 claims", fanOut{state.MaxDependents, 1000, "claims/*"}},
+		{"20 items that need 100", fanIn{100}},
+		{"20 items that need 1000", fanIn{1000}},
+	} {
+		b.Run(bench.name, func(b *testing.B) {
+			var worst, all int64
+			for range b.N {
+				b.StopTimer()
+				r := newRoomyQueue(b)
+				logs := bench.shape.entries(r)
+				runtime.GC()
+				b.StartTimer()
+				for _, entry := range logs {
+					before := processorTime(b)
+					r.fsm.Apply(entry)
+					used := processorTime(b) - before
+					worst, all = max(worst, used), all+used
+				}
+			}
+			b.ReportMetric(float64(worst)/1e6, "worst-entry-cpu-ms")
+			b.ReportMetric(float64(all)/1e6/float64(b.N), "cpu-ms/op")
+		})
+	}
+}

@@ -1,0 +1,84 @@
+package state
+
+import (
+	"slices"
+	"strings"
+)
+
+// patternMap maps patterns to values, and finds those that match a key. It files each pattern under the
+// text before its first star and after its last one, so a key is compared only with patterns that it may match.
+type patternMap[V any] struct {
+	byEnds  map[patternEnds][]patternValue[V]
+	lengths []endLengths
+	meter   *meter // may be nil
+}
+
+type patternEnds struct{ prefix, suffix string }
+
+// endLengths counts the patterns whose ends are that long.
+type endLengths struct{ prefix, suffix, patterns int }
+
+type patternValue[V any] struct {
+	pattern Pattern
+	value   V
+}
+
+func endsOf(p Pattern) patternEnds {
+	if p.Literal() {
+		return patternEnds{prefix: p.text}
+	}
+	return patternEnds{p.Prefix(), p.text[strings.LastIndexByte(p.text, '*')+1:]}
+}
+
+// get returns the zero value for a pattern that is not there.
+func (m *patternMap[V]) get(p Pattern) (none V) {
+	for _, one := range m.byEnds[endsOf(p)] {
+		if one.pattern.text == p.text {
+			return one.value
+		}
+	}
+	return none
+}
+
+// add takes a pattern that is not there yet.
+func (m *patternMap[V]) add(p Pattern, v V) {
+	if m.byEnds == nil {
+		m.byEnds = map[patternEnds][]patternValue[V]{}
+	}
+	ends := endsOf(p)
+	m.byEnds[ends] = append(m.byEnds[ends], patternValue[V]{p, v})
+	m.count(ends, +1)
+}
+
+// remove takes a pattern that is there.
+func (m *patternMap[V]) remove(p Pattern) {
+	ends := endsOf(p)
+	m.byEnds[ends] = slices.DeleteFunc(m.byEnds[ends], func(one patternValue[V]) bool { return one.pattern.text == p.text })
+	if len(m.byEnds[ends]) == 0 {
+		delete(m.byEnds, ends)
+	}
+	m.count(ends, -1)
+}
+
+func (m *patternMap[V]) count(ends patternEnds, n int) {
+	i := slices.IndexFunc(m.lengths, func(l endLengths) bool { return l.prefix == len(ends.prefix) && l.suffix == len(ends.suffix) })
+	if i < 0 {
+		m.lengths = append(m.lengths, endLengths{len(ends.prefix), len(ends.suffix), n})
+	} else if m.lengths[i].patterns += n; m.lengths[i].patterns == 0 {
+		m.lengths = slices.Delete(m.lengths, i, i+1)
+	}
+}
+
+// matching calls each for the patterns that match a key, in no fixed order.
+func (m *patternMap[V]) matching(key string, each func(V)) {
+	for _, n := range m.lengths {
+		if n.prefix+n.suffix > len(key) {
+			continue
+		}
+		for _, one := range m.byEnds[patternEnds{key[:n.prefix], key[len(key)-n.suffix:]}] {
+			if m.meter.spend(1); one.pattern.Match(key) {
+				each(one.value)
+			}
+		}
+	}
+}
