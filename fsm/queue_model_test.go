@@ -1,219 +1,368 @@
 package fsm
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
-// queueWalk sends random queue operations, and works out by itself which items can be claimed.
+var (
+	queueWalks = flag.Uint64("queue-walks", 16, "seeds of the random model of the queue")
+	showWalks  = flag.Bool("show-walks", false, "log every command of that model")
+)
+
+// queueWalk sends random queue operations to a small board, and works out by itself what must hold.
 type queueWalk struct {
 	*queueRig
-	dice        *rand.Rand
-	items       map[string]*postedItem // those on the board
-	generations map[string]uint64      // the highest that each key ever had
+	dice       *rand.Rand
+	loops      [4]string // two of w1, two of w2
+	counter    int       // makes values and idempotency keys unique
+	risesLater bool      // faults of level 2 are left for level 3 to live with
+
+	items       map[string]*postedItem   // those on the board
+	offered     map[string]*boardpb.Item // by value: what was sent to be posted
+	arrived     map[string]bool          // the values that were the input of an item
+	generations map[string]uint64        // the highest that each key ever had
 	versions    map[string]uint64
-	seen        map[string]int // how often each interesting case came up
+	granted     map[string]bool         // the leases that an answer named, by grantOf
+	waits       map[string]*pendingWait // by their ids
+	served      []state.Served
+	lists       [2]*postedList
+
+	seen   map[string]int    // how often each interesting case came up
+	broken map[string]string // below level 3: each invariant that did not hold, with its first case
 }
 
 // postedItem is one posting of a key. Its needs point to postings, so they outlive a purge.
 type postedItem struct {
 	key      string
+	position uint64
+	input    string // "" once it was lost below level 3
+	lockNote bool   // the holder of a lock wrote it
 	priority uint32
 	needs    []*postedItem
 }
 
-func TestClaimsListingsAndExplanationsAgreeOnWhatIsClaimable(t *testing.T) {
-	seen := map[string]int{}
-	seeds := uint64(12)
+// postedList is a backlog that a producer posts in parts, and again from the start.
+type postedList struct {
+	id      string
+	rows    []*boardpb.Item
+	offset  int
+	excused map[string]bool // rows that were passed over below level 3
+}
+
+// pendingWait is a command that was answered pending.
+type pendingWait struct {
+	command *boardpb.Command
+	until   int64
+	items   map[string]*postedItem // that it named
+	early   bool                   // it began below level 3
+}
+
+const walkSteps = 500
+
+// walkQueue runs one seed. The level rises to 3 at a step, which may lie beyond the last one.
+func walkQueue(t *testing.T, seed uint64, riseAt int, seen map[string]int, broken map[string]string) {
+	w := &queueWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 2)), items: map[string]*postedItem{},
+		offered: map[string]*boardpb.Item{}, arrived: map[string]bool{}, generations: map[string]uint64{}, versions: map[string]uint64{},
+		granted: map[string]bool{}, waits: map[string]*pendingWait{}, seen: seen, broken: broken, risesLater: riseAt < walkSteps}
+	w.fsm.opts.Served = func(served []state.Served) { w.served = append(w.served, served...) }
+	w.changeSettings()
+	for step := range walkSteps {
+		if step == riseAt {
+			w.send(levelOf(state.Level3))
+		}
+		if step%25 == 0 {
+			w.twin = w.restored() // it has built none of the indexes by following commits
+			w.run("board.fork default copy at=%d", max(w.board().Rev(), 9)-w.dice.Uint64N(9))
+			everyBoardReplays(t, w.fsm.View())
+			w.run("board.delete copy")
+		}
+		w.step()
+	}
+	w.endBoard()
+}
+
+func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
+	seen, seeds := map[string]int{}, *queueWalks
 	if RaceEnabled {
-		seeds = 6
+		seeds /= 2
 	}
 	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := &queueWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 2)), items: map[string]*postedItem{},
-				generations: map[string]uint64{}, versions: map[string]uint64{}, seen: seen}
-			for step := range 500 {
-				if step%25 == 0 {
-					w.twin = w.restored() // it has built none of the indexes by following commits
-					w.run("board.fork default copy at=%d", max(w.board().Rev(), 9)-w.dice.Uint64N(9))
-					everyBoardReplays(t, w.fsm.View())
-					w.run("board.delete copy")
-				}
-				w.step()
-				w.check()
-			}
-		})
+		riseAt := int(seed%2) * walkSteps / 2
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkQueue(t, seed, riseAt, seen, map[string]string{}) })
 	}
-	for _, what := range []string{"ready", "blocked", "delayed", "parked", "done", "stuck", "removed", "granted", "nothing"} {
+	for _, what := range []string{"ready", "blocked", "delayed", "parked", "done", "stuck", "removed", "granted", "nothing",
+		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", "list"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
 	}
 }
 
+func TestTheModelOfTheQueueFindsTheFaultsOfLevel2(t *testing.T) {
+	broken := map[string]string{}
+	missing := []string{keepsInput, endsWaits, meetsDeadlines, neverInternal, postsWholeLists, servesAtOnce, grantsItsItem, tellsEveryGrant}
+	for seed := uint64(0); seed < *queueWalks && len(missing) > 0; seed++ {
+		walkQueue(t, seed, walkSteps, map[string]int{}, broken)
+		missing = slices.DeleteFunc(missing, func(invariant string) bool { return broken[invariant] != "" })
+	}
+	if len(missing) > 0 {
+		t.Errorf("no walk at level 2 broke these: %q", missing)
+	}
+	for invariant, first := range broken {
+		t.Logf("%s: %s", invariant, first)
+	}
+}
+
+func pick[T any](w *queueWalk, options ...T) T { return options[w.dice.IntN(len(options))] }
+
 func (w *queueWalk) key() string {
-	return fmt.Sprintf("%s/%c%d", []string{"claims", "claims", "jobs"}[w.dice.IntN(3)], 'a'+w.dice.IntN(2), w.dice.IntN(3))
+	return fmt.Sprintf("%s/%c%d", pick(w, "claims", "claims", "jobs"), 'a'+w.dice.IntN(2), w.dice.IntN(3))
+}
+
+// keyThatIs prefers a key with one of the statuses, so that most operations have an effect.
+func (w *queueWalk) keyThatIs(statuses ...string) string {
+	key := w.key()
+	for try := 0; try < 8 && !slices.Contains(statuses, w.board().Lease(key).Status().Word()); try++ {
+		key = w.key()
+	}
+	return key
 }
 
 func (w *queueWalk) pattern() string {
-	return []string{"**", "claims/*", "claims/a*", "*/*1", "*/b*", "jobs/a0"}[w.dice.IntN(6)]
+	return pick(w, "**", "claims/*", "claims/a*", "*/*1", "*/b*", "jobs/a0")
+}
+
+func (w *queueWalk) value() string {
+	w.counter++
+	return fmt.Sprintf(`"%d%s"`, w.counter, strings.Repeat("x", pick(w, 0, 0, 50, 400)))
+}
+
+// anyLoop opens a loop in the place of one that has ended.
+func (w *queueWalk) anyLoop() string {
+	i := w.dice.IntN(len(w.loops))
+	if l := w.board().Loop(w.loops[i]); l == nil || l.State == boardpb.LoopState_LOOP_STATE_ENDED {
+		open := &boardpb.LoopOpen{TtlMs: pick[int64](w, 4000, 60_000)}
+		w.loops[i] = w.send(on(fmt.Sprint("w", 1+i/2), "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: open}})).Loop
+	}
+	return w.loops[i]
+}
+
+// under sends a line of a script from a loop. ME stands for the loop's principal.
+func (w *queueWalk) under(loop, format string, args ...any) *boardpb.Result {
+	me := w.board().Loop(loop).Principal
+	return w.sendUnder(loop, w.command(strings.ReplaceAll(format, "ME", me), args...))
+}
+
+func (w *queueWalk) sendUnder(loop string, c *boardpb.Command) *boardpb.Result {
+	w.counter++
+	c.Board, c.Loop, c.IdempotencyKey, c.Actor = "default", loop, fmt.Sprint("k", w.counter), everyRole()
+	c.Actor.Principal = w.board().Loop(loop).Principal
+	return w.send(c)
 }
 
 func (w *queueWalk) step() {
-	key := w.key()
-	gen := w.board().Lease(key).GetGeneration()
-	switch n := w.dice.IntN(24); {
-	case n < 5:
-		w.post(key)
-	case n < 9:
+	switch n := w.dice.IntN(40); {
+	case n < 4:
+		w.post()
+	case n < 8:
+		w.postPartOfAList()
+	case n < 11:
 		w.claimNext()
-	case n < 12:
-		w.run("complete %s gen=%d result=1 %s", key, gen, []string{"", "to=results/w1/" + key, "to=results/w1/all"}[w.dice.IntN(3)])
-	case n == 12:
-		w.run("fail %s gen=%d %s", key, gen, []string{"park", "retry=3s", ""}[w.dice.IntN(3)])
-	case n == 13:
-		w.run("release %s gen=%d %s", key, gen, []string{"refund", ""}[w.dice.IntN(2)])
-	case n == 14:
-		w.run("reopen %s", key)
-	case n == 15:
-		w.run("unpark %s", key)
-	case n == 16:
-		w.run("delete %s gen=%d", key, gen*w.dice.Uint64N(2))
-	case n == 17:
-		w.run("purge %s %s", []string{w.pattern(), "results/**"}[w.dice.IntN(2)], []string{"done", "parked"}[w.dice.IntN(2)])
-	case n == 18:
-		w.run("txn append %s 1 gen=%d ; append results/w1/%s 1 for=%s:%d", key, max(gen, 1), key, key, max(gen, 1))
-	case n == 19:
-		other := w.key()
-		w.run("txn complete %s gen=%d ; claim %s 9s ; delete %s gen=%d", key, gen, other, other, w.board().Lease(other).GetGeneration()+1)
-	case n == 20:
-		w.run("board.set default max_board=%d history=2 claims/* leased attempts:3 keep:%d ; jobs/* leased keep_for:%ds ; results/*/** owned",
-			4096<<w.dice.IntN(4), w.dice.IntN(3), w.dice.IntN(9))
+	case n < 18:
+		w.claimOrWait()
+	case n < 28:
+		w.work()
+	case n < 34:
+		w.manage()
+	case n < 35:
+		w.cancelOrRepeat()
+	case n < 36:
+		w.writeLate()
 	default:
 		w.now += 1000
+		w.send(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
 	}
-	w.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
 }
 
-func (w *queueWalk) post(key string) {
-	item, needs := &postedItem{key: key, priority: w.dice.Uint32N(3) * 4}, ""
+func (w *queueWalk) newItem(key string) *boardpb.Item {
+	item := &boardpb.Item{Key: key, Value: []byte(w.value()), Priority: new(w.dice.Uint32N(3) * 4), DelayMs: int64(max(0, w.dice.IntN(8)-5)) * 1000}
+	w.offered[string(item.Value)] = item
+	return item
+}
+
+func (w *queueWalk) enqueue(o *boardpb.Enqueue) *boardpb.Result {
+	return w.send(on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: o}}))
+}
+
+func (w *queueWalk) post() {
+	item := w.newItem(w.key())
 	for range w.dice.IntN(3) {
-		if need := w.items[w.key()]; need != nil && !slices.Contains(item.needs, need) {
-			item.needs, needs = append(item.needs, need), needs+","+need.key
+		if need := w.key(); w.items[need] != nil && need != item.Key && !slices.Contains(item.Needs, need) {
+			item.Needs = append(item.Needs, need)
 		}
 	}
-	got := w.run("enqueue %s 1 priority=%d delay=%ds needs=%s", key, item.priority, max(0, w.dice.IntN(8)-5), needs)
-	if got.Outcome == boardpb.Outcome_OUTCOME_OK {
-		if got.Version <= w.versions[key] {
-			w.t.Fatalf("%s was posted as version %d after %d", key, got.Version, w.versions[key])
-		}
-		w.items[key] = item
+	highest := w.versions[item.Key]
+	if got := w.enqueue(&boardpb.Enqueue{Items: []*boardpb.Item{item}}); got.Tally.GetPosted() > 0 && got.Version <= highest {
+		w.t.Fatalf("%s was posted as version %d after %d", item.Key, got.Version, highest)
 	}
 }
 
-func (w *queueWalk) status(item *postedItem) string {
-	switch l := w.board().Lease(item.key); {
-	case w.items[item.key] != item:
-		return "done" // it was removed when nothing unfinished needed it
-	case l.State != boardpb.LeaseState_LEASE_STATE_FREE:
-		return board.StateName(l.State)
-	case slices.ContainsFunc(item.needs, func(need *postedItem) bool { return w.status(need) != "done" }):
-		return "blocked"
-	case l.FreeTMs > w.now:
-		return "delayed"
-	}
-	return "ready"
-}
-
-func (w *queueWalk) stuck(item *postedItem) bool {
-	return w.status(item) == "blocked" && slices.ContainsFunc(item.needs, func(need *postedItem) bool { return w.status(need) == "parked" || w.stuck(need) })
-}
-
-func (w *queueWalk) claimNext() {
-	text, b := w.pattern(), w.board()
-	p, _ := state.ParsePattern(text)
-	var want *postedItem
-	counts := map[string]uint64{}
-	for key, item := range w.items {
-		if !p.Match(key) {
+func (w *queueWalk) newList() *postedList {
+	list := &postedList{id: fmt.Sprint("list", w.counter), excused: map[string]bool{}}
+	for range 4 {
+		key := w.key()
+		if slices.ContainsFunc(list.rows, func(row *boardpb.Item) bool { return row.Key == key }) {
 			continue
 		}
-		if counts[w.status(item)]++; w.stuck(item) {
-			counts["stuck"]++
-			w.seen["stuck"]++
+		row := w.newItem(key)
+		if len(list.rows) > 0 && w.dice.IntN(4) == 0 {
+			need := pick(w, list.rows...)
+			row.Needs, need.ExpectedDependents = []string{need.Key}, need.ExpectedDependents+1
 		}
-		if w.status(item) == "ready" && (want == nil || item.priority < want.priority ||
-			item.priority == want.priority && b.Lease(key).QueuePos < b.Lease(want.key).QueuePos) {
-			want = item
-		}
+		list.rows = append(list.rows, row)
 	}
-	progress, refused := board.ProgressOf(b, text)
-	if refused != nil {
-		return // jobs/* is not declared yet
+	return list
+}
+
+// postPartOfAList is one batch of a producer, which may die and begin its list again.
+func (w *queueWalk) postPartOfAList() {
+	i := w.dice.IntN(len(w.lists))
+	if w.lists[i] == nil || w.dice.IntN(12) == 0 {
+		w.lists[i] = w.newList()
 	}
-	if c := progress.Counts; c.Ready != counts["ready"] || c.Blocked != counts["blocked"] || progress.Stuck != counts["stuck"] {
-		w.t.Fatalf("%s has %v and %d stuck, want %v", text, c, progress.Stuck, counts)
+	list := w.lists[i]
+	if list.offset == len(list.rows) || w.dice.IntN(6) == 0 {
+		list.offset = 0
 	}
-	got := w.run("claim_next %s 9s", text)
-	if want == nil {
-		if w.seen["nothing"]++; !proto.Equal(got.Counts, progress.Counts) {
-			w.t.Fatalf("claim_next %s: %v, want nothing and %v", text, got, progress.Counts)
-		}
+	batch := list.rows[list.offset:min(len(list.rows), list.offset+1+w.dice.IntN(3))]
+	got := w.enqueue(&boardpb.Enqueue{Items: batch, SkipExisting: true,
+		Backlog: &boardpb.Backlog{Id: list.id, Offset: uint64(list.offset), Total: uint64(len(list.rows))}})
+	if got.Outcome == boardpb.Outcome_OUTCOME_OK {
+		list.offset += len(batch)
+		w.checkBatch(list, batch, got.Tally)
+	}
+}
+
+func (w *queueWalk) claimOrWait() {
+	loop, wait := w.anyLoop(), pick(w, "", "wait=2s", "wait=2s", "wait=20s", "wait=5s confirm=1s")
+	busy := w.keyThatIs("held", "blocked", "delayed")
+	switch w.dice.IntN(9) {
+	case 0:
+		w.under(loop, "claim %s 9s %s", w.key(), wait)
+	case 1, 2:
+		w.under(loop, "claim %s 9s %s %s", busy, wait, pick(w, "", "", "takeover"))
+	case 3:
+		w.under(loop, "claim %s 9s wait=2s", busy)
+		w.under(loop, "claim %s 9s wait=2s", busy)
+	case 4, 5:
+		w.under(loop, "claim %s,%s,claims/lock%d 9s %s", busy, w.key(), w.dice.IntN(4), wait)
+	case 6, 7:
+		w.under(loop, "claim_next %s 9s wait=%s", w.pattern(), pick(w, "2s", "20s"))
+	default:
+		w.under(loop, `op file_wait {watch: "%s:%s" wait_ms: 3000}`, pick(w, "kv", "lease"), w.pattern())
+	}
+}
+
+// work is what the holder of a key does.
+func (w *queueWalk) work() {
+	key, loop := w.keyThatIs("held"), w.anyLoop()
+	l := w.board().Lease(key)
+	gen := max(1, l.GetGeneration())
+	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
+		loop = l.Loop
+	}
+	switch n := w.dice.IntN(14); {
+	case n < 4:
+		w.under(loop, "complete %s gen=%d result=%s "+pick(w, "", "to=results/ME/"+key, "to=results/ME/all"), key, gen, w.value())
+	case n < 6:
+		w.under(loop, "fail %s gen=%d %s", key, gen, pick(w, "park", "retry=3s", ""))
+	case n < 8:
+		w.under(loop, "release %s gen=%d %s", key, gen, pick(w, "refund", ""))
+	case n < 10:
+		w.under(loop, "set %s %s gen=%d if=*", key, w.value(), gen)
+	case n == 10:
+		w.under(loop, "txn append %s %s gen=%d ; append results/ME/%s 1 for=%s:%d", key, w.value(), gen, key, key, gen)
+	case n == 11:
+		other := w.key()
+		w.under(loop, "txn complete %s gen=%d ; claim %s 9s ; delete %s gen=%d", key, gen, other, other, w.board().Lease(other).GetGeneration()+1)
+	case n == 12:
+		w.under(loop, `op complete {key: "%s" generation: %d next: {pattern: "%s" duration_ms: 9000}}`, key, gen, w.pattern())
+	default:
+		w.under(loop, "delete %s gen=%d", key, gen)
+	}
+}
+
+// writeLate stores partial work for a claim that may have ended, or for a lock that it has just given back.
+func (w *queueWalk) writeLate() {
+	key, loop := w.key(), w.anyLoop()
+	if w.dice.IntN(2) == 0 {
+		key = fmt.Sprint("claims/lock", w.dice.IntN(4))
+		w.under(loop, "release %s gen=%d", key, w.under(loop, "claim %s 9s", key).Generation)
+	}
+	value := strings.Repeat("1", pick(w, 1, 500, 2000))
+	w.under(loop, `set results/ME/late "%s" if=* for=%s:%d`, value, key, max(1, w.board().Lease(key).GetGeneration()))
+}
+
+// manage is what an operator does.
+func (w *queueWalk) manage() {
+	switch loop, n := w.anyLoop(), w.dice.IntN(16); {
+	case n == 0:
+		w.under(loop, "reopen %s", w.keyThatIs("done"))
+	case n == 1:
+		w.under(loop, "unpark %s", w.keyThatIs("parked"))
+	case n < 5:
+		w.under(loop, "delete %s", w.keyThatIs(pick(w, "blocked", "delayed", "done", "parked")))
+	case n < 9:
+		w.under(loop, "purge %s %s", pick(w, w.pattern(), "**", "results/**"), pick(w, "done", "done", "parked"))
+	case n < 11:
+		w.changeSettings()
+	case n < 13:
+		w.send(w.command("board.compact default %d", w.board().Rev()))
+	case n == 13:
+		w.under(loop, "force_release %s", w.keyThatIs("held"))
+	case n == 14:
+		w.under(loop, "loop.close")
+	default:
+		w.send(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
+	}
+}
+
+func (w *queueWalk) changeSettings() {
+	jobs := fmt.Sprintf("jobs/* leased keep_for:%ds ;", w.dice.IntN(9))
+	w.send(w.command("board.set default max_board=%d history=2 tombstones=%d claims/* leased attempts:%d keep:%d ; %s results/*/** owned",
+		pick(w, 4096, 6144, 8192, 32768), pick(w, 2, 100), pick(w, 0, 3), w.dice.IntN(3), pick(w, jobs, jobs, "")))
+}
+
+// cancelOrRepeat cancels a recent command, which may have waited, or sends a waiting one again.
+func (w *queueWalk) cancelOrRepeat() {
+	ids := w.waitIDs()
+	if len(ids) == 0 || w.dice.IntN(3) == 0 {
+		w.under(w.anyLoop(), "wait.cancel of_key=k%d", max(1, w.counter-w.dice.IntN(8)))
 		return
 	}
-	if w.seen["granted"]++; got.Key != want.key || got.Generation <= w.generations[want.key] || len(got.Needs) != len(want.needs) {
-		w.t.Fatalf("claim_next %s: %v, want %s above generation %d", text, got, want.key, w.generations[want.key])
-	}
-	for i, need := range want.needs {
-		if got.Needs[i].Purged != (w.items[need.key] != need) {
-			w.t.Fatalf("%s was granted with the needs %v", got.Key, got.Needs)
-		}
+	c := w.waits[pick(w, ids...)].command
+	if w.dice.IntN(2) == 0 {
+		w.under(c.Loop, "wait.cancel of_key=%s", c.IdempotencyKey)
+	} else if got := w.send(c); got.Outcome != boardpb.Outcome_OUTCOME_PENDING || !got.Replayed {
+		w.t.Fatalf("%v waits, and its repeat was answered %v", c, got)
 	}
 }
 
-func (w *queueWalk) check() {
-	b := w.board()
-	for key, item := range w.items {
-		if b.Lease(key).GetPosted() {
-			continue
-		}
-		w.seen["removed"]++
-		delete(w.items, key)
-		for _, other := range w.items {
-			if slices.Contains(other.needs, item) && b.Lease(other.key).GetPosted() && b.Lease(other.key).State != boardpb.LeaseState_LEASE_STATE_DONE {
-				w.t.Fatalf("%s was removed although %s needs it", key, other.key)
-			}
-		}
+// endBoard closes or deletes the board, which must answer every wait.
+func (w *queueWalk) endBoard() {
+	w.applyToBoth(w.command("%s default", pick(w, "board.close", "board.delete")))
+	for _, one := range w.served {
+		delete(w.waits, one.ID)
 	}
-	b.Leases("", func(key string, l *boardpb.Lease) bool {
-		if l.Posted && w.items[key] == nil { // its holder deleted it and wrote it again
-			w.items[key] = &postedItem{key: key, priority: state.DefaultPriority}
-		}
-		return true
-	})
-	for key, item := range w.items {
-		w.generations[key], w.versions[key] = b.Lease(key).Generation, b.Key(key).Newest().Version
-		want := w.status(item)
-		w.seen[want]++
-		rows, _ := board.Why(b, key)
-		if got := b.Lease(key).Status().Word(); got != want || rows[1].What != want && rows[1].What+want != "freeready" {
-			w.t.Fatalf("%s is listed as %s and explained as %s, want %s", key, got, rows[1].What, want)
-		}
+	if len(w.waits) > 0 || w.fsm.View().Overdue() {
+		w.t.Fatalf("the board has ended, and these still wait: %v", w.waitIDs())
 	}
-	if got, want := currentRefs(b), currentRefs(w.twin.View().Board("default")); !slices.Equal(got, want) {
-		w.t.Fatalf("views would show %v, and after a restore %v", got, want)
-	}
-}
-
-func currentRefs(b *state.Board) (refs []string) {
-	b.NewestFirst(func(c state.Current) bool { refs = append(refs, state.EntryRef(c.Entry)); return true })
-	return refs
 }
