@@ -17,7 +17,7 @@ type fataler interface {
 // export that lacks a record comes to another digest.
 func everyBoardReplays(t fataler, v *state.View) {
 	t.Helper()
-	level1SnapshotRestores(t, v) // first, so that the digests below show if it changed the state
+	olderSnapshotsRestore(t, v) // first, so that the digests below show if it changed the state
 	for _, name := range v.BoardNames() {
 		b := v.Board(name)
 		var all []*boardpb.SnapshotRecord

@@ -103,10 +103,13 @@ func (f *frameWriter) put(b []byte) error {
 
 func writeView(w io.Writer, v *state.View) error { return writeSnapshot(w, v, v, v.Cluster()) }
 
-// Level1Snapshot prepares a snapshot that a binary of feature level 1 can restore. The error names data
-// that level 1 cannot hold.
-func Level1Snapshot(v *state.View) (write func(io.Writer) error, err error) {
-	backup, cluster, err := v.Level1()
+// Level1Snapshot is SnapshotAt for feature level 1.
+func Level1Snapshot(v *state.View) (write func(io.Writer) error, err error) { return SnapshotAt(v, 1) }
+
+// SnapshotAt prepares a snapshot that a binary of a lower feature level can restore. The error names data
+// that the level cannot hold.
+func SnapshotAt(v *state.View, level uint32) (write func(io.Writer) error, err error) {
+	backup, cluster, err := v.BackupAt(level)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +124,7 @@ func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boa
 		return err
 	}
 	export := backup.Export
-	if cluster.Level >= state.Level2 { // a node of level 1 knows no pages
+	if backup == v && v.Cluster().Level >= state.Level2 { // a node of level 1 knows no pages, and they cannot be converted
 		export = func(each func(*boardpb.SnapshotRecord) error) error { return v.ExportPages(each, f.page) }
 	}
 	if err := export(func(r *boardpb.SnapshotRecord) error { return f.frame(r) }); err != nil {

@@ -41,7 +41,7 @@ func TestFieldsOfLevel2AreStrippedFromACopyOrRefused(t *testing.T) {
 		var e encoder
 		before := proto.CloneOf(r)
 		stripped := stripLevel2(r)
-		if RecordLevel(stripped) != 1 || !proto.Equal(r, before) || e.strippable(r) == e.strippable(stripped) {
+		if RecordLevel(stripped) != 1 || !proto.Equal(r, before) || e.record(r) == e.record(stripped) {
 			t.Errorf("stripping %s gives %v and leaves %v", text, stripped, r)
 		}
 	}

@@ -37,6 +37,8 @@ type descriptor struct {
 	export   func(p *published, out *exporter) bool
 	load     func(s *State, b *board, r *boardpb.SnapshotRecord) Sum
 	fork     func(f *forking) // nil: a fork starts with this table empty
+
+	hash func(e *encoder, r *boardpb.SnapshotRecord) Sum // of one exported record; only plain sets it
 }
 
 // anyTable is a table for the code that walks the list.
@@ -100,6 +102,11 @@ func plain[V proto.Message](t *plainTable[V], field protoreflect.Name, key func(
 			sum := hash(&s.enc, b.name, v)
 			t.on(b).put(0, key(v), v, sum)
 			return sum
+		}
+	}
+	if hash != nil {
+		d.hash = func(e *encoder, r *boardpb.SnapshotRecord) Sum {
+			return hash(e, r.Board, r.ProtoReflect().Get(arm).Message().Interface().(V))
 		}
 	}
 	d.export = func(p *published, out *exporter) bool {

@@ -260,8 +260,9 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 	}
 	defer func(file io.Closer) { _ = file.Close() }(data) // it was only read
 	// This View is at least as new as the file, so a rise of the level cannot slip between them.
-	if view := n.View(); service.NeedsLevel1(ctx, view) {
-		converted, refused := service.Level1Snapshot(view)
+	view := n.View()
+	if level, older := service.BackupLevel(ctx, view); older {
+		converted, refused := service.SnapshotAt(view, level)
 		if refused != nil {
 			return refusal.StatusOf(refused, f.Member.Leader())
 		}

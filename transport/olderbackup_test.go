@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"raftboard/client"
 	"raftboard/fsm"
@@ -39,11 +40,20 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func TestACallerThatStatesNoLevelGetsBackupsOfLevel1(t *testing.T) {
+func TestACallerThatStatesNoLevelGetsBackupsOfLevel1(t *testing.T) { wantBackupsOfLevel(t, 1) }
+
+func TestACallerThatStatesLevel2GetsBackupsOfThatLevel(t *testing.T) {
+	wantBackupsOfLevel(t, 2, "raftboard-level", "2")
+}
+
+func wantBackupsOfLevel(t *testing.T, level uint32, stated ...string) {
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		w := as(t, c, "w1", 0)
+		w.ctx = metadata.AppendToOutgoingContext(w.ctx, stated...)
 		w.ok(set("claims/a", "1"))
+		loop := w.ok(&boardpb.Command{Board: "default", Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{Nonce: "n"}}}).Loop
+		w.ok(&boardpb.Command{Board: "default", Loop: loop, Seq: 1, Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/a", MaxAttempts: 2}}})
 		const items = 150 // more than level 1 keeps of an owned key
 		for range items {
 			w.ok(add("results/w1/list", "1"))
@@ -54,7 +64,7 @@ func TestACallerThatStatesNoLevelGetsBackupsOfLevel1(t *testing.T) {
 		replay := state.NewReplay()
 		for _, m := range messages {
 			for _, r := range m.GetRecords().GetRecords() {
-				if state.RecordLevel(r) != 1 {
+				if state.RecordLevel(r) > level {
 					t.Fatalf("the export holds %v", r)
 				}
 				noError(t, replay.Take(r))
@@ -72,7 +82,7 @@ func TestACallerThatStatesNoLevelGetsBackupsOfLevel1(t *testing.T) {
 		}
 
 		op, ctx := operator(t, c, 0)
-		chunks, err := receiveAll(op.Snapshot(ctx, &wirepb.SnapshotRequest{}))
+		chunks, err := receiveAll(op.Snapshot(metadata.AppendToOutgoingContext(ctx, stated...), &wirepb.SnapshotRequest{}))
 		noError(t, err)
 		var file bytes.Buffer
 		for _, chunk := range chunks {
@@ -83,11 +93,11 @@ func TestACallerThatStatesNoLevelGetsBackupsOfLevel1(t *testing.T) {
 		noError(t, err)
 		loaded, err := loader.Finish(header)
 		noError(t, err)
-		if header.Cluster.Level != 1 || loaded.Publish(nil).Board("default").Digest() != digest {
-			t.Errorf("the snapshot is not the exported board at level 1: %v", header)
+		if header.Cluster.Level != level || loaded.Publish(nil).Board("default").Digest() != digest {
+			t.Errorf("the snapshot is not the exported board at level %d: %v", level, header)
 		}
 		if backUpWithClient(t, c) == hex.EncodeToString(digest[:]) {
-			t.Error("the Go client got the form of level 1 too")
+			t.Error("the Go client got the converted form too")
 		}
 	})
 }

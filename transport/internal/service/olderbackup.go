@@ -20,28 +20,30 @@ import (
 // Without it, a caller gets backups in the form of level 1.
 const LevelHeader = "raftboard-level"
 
-// NeedsLevel1 tells whether the View may hold fields that the caller does not know. Such a caller would
-// drop them from a board file, which then would not match its digest.
-func NeedsLevel1(ctx context.Context, view *state.View) bool {
+// BackupLevel is the feature level that the caller knows, and whether the View may hold fields beyond it.
+// The caller would drop those from a board file, which then would not match its digest.
+func BackupLevel(ctx context.Context, view *state.View) (level uint32, older bool) {
+	level = 1
 	for _, stated := range metadata.ValueFromIncomingContext(ctx, LevelHeader) {
-		if level, err := strconv.ParseUint(stated, 10, 32); err == nil && level >= state.Level2 {
-			return false
+		if known, err := strconv.ParseUint(stated, 10, 32); err == nil {
+			level = max(level, uint32(known))
 		}
 	}
-	return view.Cluster().Level >= state.Level2
+	return level, level < view.Cluster().Level
 }
 
 func clientTooOld(why error) *boardpb.Result {
 	return refusal.New(boardpb.Code_CODE_NOT_ACTIVE, fmt.Sprintf("%v, which this client is too old to back up", why),
-		"take the backup with the new raftboard binary or Go client; other gRPC clients send the metadata "+LevelHeader+": 2")
+		fmt.Sprintf("take the backup with the new raftboard binary or Go client; other gRPC clients send the metadata %s: %d", LevelHeader, fsm.MaxLevel))
 }
 
 // backupFor returns a board in the form that the caller can store.
 func backupFor(ctx context.Context, view *state.View, b *state.Board) (state.Backup, *boardpb.Result) {
-	if !NeedsLevel1(ctx, view) {
+	level, older := BackupLevel(ctx, view)
+	if !older {
 		return b, nil
 	}
-	backup, err := b.Level1()
+	backup, err := b.BackupAt(level)
 	if err != nil {
 		return nil, clientTooOld(err)
 	}
@@ -60,9 +62,9 @@ func matchBackupDigest(ctx context.Context, view *state.View, actor *boardpb.Act
 	}
 }
 
-// Level1Snapshot streams a View as a snapshot of feature level 1. The caller closes the reader.
-func Level1Snapshot(view *state.View) (io.ReadCloser, *boardpb.Result) {
-	write, err := fsm.Level1Snapshot(view)
+// SnapshotAt streams a View as a snapshot of a lower feature level. The caller closes the reader.
+func SnapshotAt(view *state.View, level uint32) (io.ReadCloser, *boardpb.Result) {
+	write, err := fsm.SnapshotAt(view, level)
 	if err != nil {
 		return nil, clientTooOld(err)
 	}

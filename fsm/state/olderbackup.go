@@ -1,0 +1,153 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Backup is the records of a board, or of all boards, with the digest that they add up to.
+// A Board and a View are backups at the cluster's own feature level.
+type Backup interface {
+	Digest() [16]byte
+	Export(each func(*boardpb.SnapshotRecord) error) error
+}
+
+// BackupAt returns the board for a reader that knows only a lower feature level. It keeps every value and version,
+// and leaves out the bookkeeping of the higher levels. The error names data that the level cannot hold.
+// It walks the board once, and keeps no copy.
+func (b *Board) BackupAt(level uint32) (Backup, error) { return newOlderBackup(b.view, b, level) }
+
+// BackupAt does the same for all boards. It also returns the cluster record that belongs to the digest.
+func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
+	backup, err := newOlderBackup(v, v, level)
+	if err != nil {
+		return nil, nil, err
+	}
+	cluster := cloneCluster(without(backup.level3, v.cluster))
+	cluster.Level = level
+	var e encoder
+	backup.sum = backup.sum.minus(e.cluster(v.cluster)).plus(e.cluster(cluster))
+	backup.applied = v.applied
+	return backup, cluster, nil
+}
+
+// olderBackup takes each record down one feature level after the other.
+type olderBackup struct {
+	view    *View
+	source  Backup
+	level   uint32
+	level3  *fieldFilter
+	spared  map[keyOfBoard][]*boardpb.SnapshotRecord // converted, oldest first
+	sum     Sum
+	applied uint64 // set if the source is a View
+}
+
+type keyOfBoard struct{ board, key string }
+
+// newOlderBackup hashes only the records that change, because a digest is a sum over records.
+func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) {
+	digest := source.Digest()
+	b := &olderBackup{view: v, source: source, level: level, level3: newFieldFilter(isLevel3Field),
+		spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
+	var e encoder
+	err := source.Export(func(r *boardpb.SnapshotRecord) error {
+		converted, err := b.convert(r)
+		if err != nil || converted == r {
+			return err
+		}
+		b.sum = b.sum.minus(e.record(r)).plus(e.record(converted))
+		if spared := r.GetSpared(); spared != nil {
+			at := keyOfBoard{r.Board, spared.Key}
+			b.spared[at] = append(b.spared[at], converted)
+		}
+		return nil
+	})
+	return b, err
+}
+
+// convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
+func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
+	if isOfJob(r) { // no restore continues one
+		return nil, nil
+	}
+	feature, converted := level3Feature(r), stripLevel3(b.level3, r)
+	if converted != nil && b.level < Level2 {
+		feature, converted = cmp.Or(feature, level2Feature(converted), runningDelay(b.view, converted)), stripLevel2(converted)
+	}
+	if feature != "" {
+		return nil, fmt.Errorf("board %s uses %s", r.Board, feature)
+	}
+	return converted, nil
+}
+
+func (b *olderBackup) Digest() [16]byte { return b.sum.Bytes() }
+
+func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
+	var last keyOfBoard
+	return b.source.Export(func(r *boardpb.SnapshotRecord) error {
+		switch v := r.Record.(type) {
+		case *boardpb.SnapshotRecord_Digest:
+			if v.Digest.Index != b.applied {
+				return nil // the digests of earlier states cannot be converted, and no restore reads them
+			}
+			digest := b.Digest()
+			return each(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Digest{Digest: &boardpb.DigestAt{Index: b.applied, Digest: digest[:]}}})
+		case *boardpb.SnapshotRecord_Spared:
+			return nil // it went before the history of its key
+		case *boardpb.SnapshotRecord_Entry:
+			if at := (keyOfBoard{r.Board, v.Entry.Key}); at != last {
+				last = at
+				for _, spared := range b.spared[at] {
+					if err := each(spared); err != nil {
+						return err
+					}
+				}
+			}
+		}
+		converted, err := b.convert(r)
+		if converted == nil {
+			return err
+		}
+		return each(converted)
+	})
+}
+
+// record is what an exported record adds to the digest, for the kinds that a conversion can change. A nil
+// record adds nothing.
+func (e *encoder) record(r *boardpb.SnapshotRecord) Sum {
+	switch v := r.GetRecord().(type) {
+	case nil:
+		return Sum{}
+	case *boardpb.SnapshotRecord_Head:
+		return sumOfHead(v.Head)
+	case *boardpb.SnapshotRecord_Entry:
+		return e.entry(r.Board, v.Entry)
+	case *boardpb.SnapshotRecord_Lease:
+		return e.lease(r.Board, v.Lease)
+	case *boardpb.SnapshotRecord_Loop:
+		return e.loop(r.Board, v.Loop)
+	case *boardpb.SnapshotRecord_Kept:
+		return e.kept(r.Board, v.Kept)
+	case *boardpb.SnapshotRecord_Wait:
+		return e.wait(r.Board, v.Wait)
+	case *boardpb.SnapshotRecord_Posted:
+		return e.posted(r.Board, v.Posted)
+	}
+	if t := tableByArm[r.ProtoReflect().WhichOneof(recordArms)]; t != nil && t.hash != nil {
+		return t.hash(e, r)
+	}
+	return Sum{}
+}
+
+// sumOfHead hashes a head as its reader will, on a board of its own.
+func sumOfHead(h *boardpb.BoardHead) Sum {
+	l := NewLoader()
+	if l.loadHead(h) != nil {
+		return Sum{} // the reader refuses it too
+	}
+	b := l.s.boards[h.Name]
+	b.changes.next, b.notes.next = h.NextChange, h.NextNote
+	return b.headSum()
+}
