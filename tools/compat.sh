@@ -3,7 +3,9 @@
 #   tools/compat.sh                 everything
 #   tools/compat.sh api             only the Go API and the protocol
 #   tools/compat.sh logs [FLAGS]    only the replay of logs; FLAGS go to go test
-#   tools/compat.sh test [FLAGS]    only data, backups, the upgrade and clients; FLAGS go to go test
+#   tools/compat.sh test [FLAGS]    only data, backups, the upgrade, the command line and the Go client; FLAGS go to go test
+#   tools/compat.sh faces [FLAGS]   only HTTP, MCP and the names of the Python package; FLAGS go to go test
+#   tools/compat.sh python [FLAGS]  only the released Python client's own tests; FLAGS go to pytest
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
 # RELEASE=COMMIT leaves out the other releases.
 set -euo pipefail
@@ -56,15 +58,13 @@ record() {
   COMPAT_RECORDINGS=$1 go test -C "$old" -count 1 -vet=off ./fsm -run '^TestCompatRecords' -rapid.seed 1 -rapid.checks 100 -rapid.steps 100
 }
 
-describe_api() { (cd "$old" && apidiff -m -w "$1" raftboard); }
-
 check_api() {
   packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf
   # FILE is the strictest set of rules. Unlike WIRE_JSON it also notices a deleted RPC or message.
   buf breaking --against "$old" --config '{"version":"v2","modules":[{"path":".","excludes":["tools"]}],"breaking":{"use":["FILE"]}}'
 
   go_tool apidiff 0.0.0-20261014143641-f0251eb4aa3e golang.org/x/exp/cmd/apidiff
-  describe_api "$scratch/old.api"
+  (cd "$old" && apidiff -m -w "$scratch/old.api" raftboard)
   [ -e "$scratch/new.api" ] || apidiff -m -w "$scratch/new.api" raftboard
   apidiff -m -incompatible "$scratch/old.api" "$scratch/new.api" >"$scratch/changes"
   # apidiff exits with 0 whatever it finds. MaxLevel is meant to rise.
@@ -82,16 +82,40 @@ check_logs() {
   COMPAT_RECORDINGS=$recordings go test -vet=off -tags compat -count 1 ./deploy/internal/compat/logs "$@"
 }
 
-check_behaviour() {
+build_both() {
   once "$binary" build
+  export COMPAT_OLD_BINARY=$binary COMPAT_NEW_BINARY=$scratch/new
   [ -e "$scratch/new" ] || go build -o "$scratch/new" ./cmd/raftboard
-  COMPAT_OLD_TREE=$old COMPAT_OLD_BINARY=$binary COMPAT_NEW_BINARY=$scratch/new \
-    COMPAT_OLD_LEVEL=$(git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4) \
+}
+
+check_behaviour() {
+  build_both
+  COMPAT_OLD_TREE=$old COMPAT_OLD_LEVEL=$(git grep -hE '^const MaxLevel = [0-9]+$' "$release" -- fsm | cut -d' ' -f4) \
     go test -vet=off -tags compat -count 1 ./deploy/internal/compat "$@"
 }
 
-if [[ ! ${1:-all} =~ ^(all|api|logs|test|binary)$ || " ${releases[*]} " != *" ${RELEASE:-${releases[0]}} "* ]]; then
-  echo "usage: [RELEASE=COMMIT] tools/compat.sh [api | binary | logs [FLAGS] | test [FLAGS]]; the releases are ${releases[*]}" >&2
+# The first release has neither an HTTP port nor a Python client.
+has_faces() { [ -d "$old/client/python" ]; }
+
+check_faces() {
+  has_faces || return 0
+  python_tools
+  python -B deploy/internal/compat/faces/python_api.py "$old/client/python/src" client/python/src
+  build_both
+  go test -vet=off -tags compat -count 1 ./deploy/internal/compat/faces "$@"
+}
+
+check_python() {
+  has_faces || return 0
+  python_tools
+  build_both
+  # Installing the released package tests nothing of this tree.
+  (cd "$old/client/python" && RAFTBOARD_BIN=$scratch/new python -m pytest -q -p no:cacheprovider --disable-plugin-autoload \
+    -k 'not test_it_installs' "$@")
+}
+
+if [[ ! ${1:-all} =~ ^(all|api|logs|test|faces|python|binary)$ || " ${releases[*]} " != *" ${RELEASE:-${releases[0]}} "* ]]; then
+  echo "usage: [RELEASE=COMMIT] tools/compat.sh [api | binary | logs|test|faces|python [FLAGS]]; the releases are ${releases[*]}" >&2
   exit 2
 fi
 for index in "${!releases[@]}"; do
@@ -105,7 +129,9 @@ for index in "${!releases[@]}"; do
     api) check_api ;;
     logs) check_logs "${@:2}" ;;
     test) check_behaviour "${@:2}" ;;
+    faces) check_faces "${@:2}" ;;
+    python) check_python "${@:2}" ;;
     binary) once "$binary" build; echo "$binary" ;;
-    all) check_api; check_logs; check_behaviour ;;
+    all) check_api; check_logs; check_behaviour; check_faces; check_python ;;
   esac
 done

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"raftboard/client"
+	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -28,10 +30,35 @@ func (c *cluster) dial() *client.Client {
 
 func (c *cluster) board() *client.Board { return c.dial().Board("default") }
 
-// enqueue tries an operation of feature level 2.
-func (c *cluster) enqueue() error {
-	_, err := c.board().Enqueue(c.t.Context(), &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/enqueued", Value: []byte("1")}}})
-	return err
+// newOperations tries an operation of each feature level above that of the release. Each stores a field of its level.
+func (c *cluster) newOperations() (errs []error) {
+	c.t.Helper()
+	loop, err := c.board().OpenLoop(c.t.Context(), client.LoopOptions{TTL: time.Hour})
+	must(c.t, err)
+	for level, command := range map[uint32]*boardpb.Command{
+		2: {Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/z-enqueued", Value: []byte("1"), DelayMs: 1}}}}},
+		3: {Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/z-limited", MaxAttempts: 2}}},
+	} {
+		if level > oldLevel() {
+			errs = append(errs, succeeded(loop.Do(c.t.Context(), command)))
+		}
+	}
+	if len(errs) != int(fsm.MaxLevel-oldLevel()) {
+		c.t.Fatalf("add an operation of feature level %d to newOperations", fsm.MaxLevel)
+	}
+	return errs
+}
+
+func (c *cluster) useNewOperations() {
+	c.t.Helper()
+	must(c.t, errors.Join(c.newOperations()...))
+}
+
+func (c *cluster) wantNewOperationsRefused(advice string) {
+	c.t.Helper()
+	for _, err := range c.newOperations() {
+		wantNotActive(c.t, err, advice)
+	}
 }
 
 func wantNotActive(t *testing.T, err error, advice string) {
@@ -43,15 +70,20 @@ func wantNotActive(t *testing.T, err error, advice string) {
 }
 
 func TestReleasedNodesRefuseWhatIsNewWithAdvice(t *testing.T) {
+	t.Parallel()
 	old := startCluster(t, 1, oldBinary)
-	wantNotActive(t, old.enqueue(), "upgrade the nodes")
-	_, _, err := old.board().Queue(t.Context(), "claims/*", client.ReadOptions{})
-	wantNotActive(t, err, "upgrade the nodes")
+	old.wantNewOperationsRefused("upgrade the nodes")
+	if _, _, err := old.board().Queue(t.Context(), "claims/*", client.ReadOptions{}); oldLevel() == 1 {
+		wantNotActive(t, err, "upgrade the nodes")
+	} else {
+		must(t, err)
+	}
 }
 
 func TestAMixedClusterRefusesABackupOfAHigherLevelOnEveryNode(t *testing.T) {
+	t.Parallel()
 	fresh := startCluster(t, 1, newBinary)
-	must(t, fresh.enqueue())
+	fresh.useNewOperations()
 	file := fresh.run(newBinary, "board snapshot default")
 
 	mixed := startCluster(t, 2, oldBinary)
@@ -62,7 +94,7 @@ func TestAMixedClusterRefusesABackupOfAHigherLevelOnEveryNode(t *testing.T) {
 	must(t, err)
 	digest, err := hex.DecodeString(head.Digest)
 	must(t, err)
-	if _, err := restore.Finish(t.Context(), head.Rev, digest, ""); !errors.Is(err, client.ErrBadRequest) {
+	if _, err := restore.Finish(t.Context(), head.Rev, digest, ""); errors.Is(err, client.ErrBadRequest) != (oldLevel() < fsm.MaxLevel) {
 		t.Errorf("the restore gives %v", err)
 	}
 	mixed.awaitSameState()

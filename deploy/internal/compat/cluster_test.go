@@ -8,11 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"raftboard/deploy/localcluster"
+	"raftboard/fsm"
 )
 
 // patience bounds every wait. Only a failing test uses it up.
@@ -25,10 +27,17 @@ const (
 	newBinary = "COMPAT_NEW_BINARY"
 )
 
-const hold = "--max-feature-level=1"
+// oldLevel is the highest feature level that the release knows.
+func oldLevel() uint32 {
+	level, _ := strconv.ParseUint(os.Getenv("COMPAT_OLD_LEVEL"), 10, 32) // TestMain refuses 0
+	return uint32(level)
+}
+
+// holdAt is the flag that keeps the cluster at a feature level.
+func holdAt(level uint32) string { return fmt.Sprint("--max-feature-level=", level) }
 
 func TestMain(m *testing.M) {
-	if os.Getenv(oldTree) == "" {
+	if os.Getenv(oldTree) == "" || oldLevel() == 0 {
 		fmt.Fprintln(os.Stderr, "these tests need the released tree: run tools/compat.sh test")
 		os.Exit(2)
 	}
@@ -164,6 +173,9 @@ func (c *cluster) awaitHealthy() {
 
 func (c *cluster) awaitLevel(level uint32, heldBy ...string) {
 	c.t.Helper()
+	if level == fsm.MaxLevel {
+		heldBy = nil // nobody holds back the highest level
+	}
 	c.await(fmt.Sprintf("feature level %d, held by %v", level, heldBy), func() bool {
 		s := c.status()
 		if s.Level > level {
@@ -174,12 +186,16 @@ func (c *cluster) awaitLevel(level uint32, heldBy ...string) {
 }
 
 // oldBinaryStops checks that the released binary exits, and says why, on data of a higher level.
+// Until a level is added after the release, there is no such data.
 func (c *cluster) oldBinaryStops(i int) {
 	c.t.Helper()
+	if oldLevel() == fsm.MaxLevel {
+		return
+	}
 	c.spawn(i, oldBinary)
 	n := c.nodes[i]
 	c.await("the released binary exits", func() bool { return !n.Alive() })
-	if n.Wait() == nil || !strings.Contains(n.LastWords(), "this binary knows 1") {
+	if n.Wait() == nil || !strings.Contains(n.LastWords(), fmt.Sprint("this binary knows ", oldLevel())) {
 		c.t.Fatalf("the released binary ended with %v:\n%s", n.Wait(), n.LastWords())
 	}
 }

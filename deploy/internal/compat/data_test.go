@@ -71,7 +71,7 @@ func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
 				c.fill(oldBinary, "second")
 				want := c.records()
 				c.nodes[0].Kill()
-				c.restart(0, newBinary, hold)
+				c.restart(0, newBinary, holdAt(oldLevel()))
 				c.wantRecords("in the upgrade", want)
 
 				c.fill(newBinary, "third")
@@ -96,6 +96,26 @@ func TestReleasedDataDirectoriesOpenWhole(t *testing.T) {
 	}
 }
 
+// No snapshot shows the level here, so the released binary must stop at an entry of the log.
+func TestTheReleasedBinaryStopsAtTheRiseInALog(t *testing.T) {
+	for name, flags := range map[string][]string{"founded at the highest level": nil, "risen from level 1": {holdAt(1)}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 1, newBinary, flags...)
+			c.nodes[0].Kill()
+			c.flags = nil
+			c.restart(0, newBinary)
+			c.awaitLevel(fsm.MaxLevel)
+			c.run(newBinary, "append facts/a 1")
+			want := c.records()
+			c.nodes[0].Kill()
+			c.oldBinaryStops(0)
+			c.restart(0, newBinary)
+			c.wantRecords("when the released binary was started too late", want)
+		})
+	}
+}
+
 func (c *cluster) wantNextItem(key string) {
 	c.t.Helper()
 	if got := c.run(newBinary, "claim --next claims/* -o template={{.key}}"); got != key {
@@ -104,12 +124,14 @@ func (c *cluster) wantNextItem(key string) {
 }
 
 func TestReleasedSnapshotsAndBoardFilesRestoreWhole(t *testing.T) {
+	t.Parallel()
 	old := startCluster(t, 1, oldBinary)
 	old.fill(oldBinary, "saved")
 	old.wantReleasedBackupsToRestore(newBinary)
 }
 
-func TestTheReleasedCommandLineBacksUpLevel2(t *testing.T) {
+func TestTheReleasedCommandLineBacksUpANewCluster(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 1, newBinary)
 	c.awaitLevel(fsm.MaxLevel)
 	loop := c.run(newBinary, "loop open -o name")
@@ -123,6 +145,7 @@ func TestTheReleasedCommandLineBacksUpLevel2(t *testing.T) {
 		_, err := b.Append(t.Context(), "results/w1/saved", []byte("3"), client.AppendOptions{})
 		must(t, err)
 	}
+	c.useNewOperations()
 	c.wantReleasedBackupsToRestore(oldBinary, newBinary)
 
 	c.run(oldBinary, "board fork default closed")
@@ -133,12 +156,16 @@ func TestTheReleasedCommandLineBacksUpLevel2(t *testing.T) {
 	}
 
 	c.run(newBinary, "post claims/urgent 1 --priority 0")
-	for _, backup := range []string{"snapshot save refused", "board snapshot default --to refused", "board snapshot default"} {
-		if _, err := c.try(oldBinary, backup); err == nil || !strings.Contains(err.Error(), "with the new raftboard binary") {
+	for _, backup := range []string{"snapshot save urgent.snap", "board snapshot default --to urgent.jsonl", "board snapshot default"} {
+		if _, err := c.try(oldBinary, backup); oldLevel() > 1 { // level 1 has no priorities
+			must(t, err)
+		} else if err == nil || !strings.Contains(err.Error(), "with the new raftboard binary") {
 			t.Errorf("%s gives %v", backup, err)
 		}
 	}
-	c.run(newBinary, "snapshot save refused") // it would not replace a file that was left behind
+	if left, _ := filepath.Glob(filepath.Join(c.dir, "urgent.*")); oldLevel() == 1 && len(left) > 0 {
+		t.Errorf("the refused backups left %v behind", left)
+	}
 }
 
 // wantReleasedBackupsToRestore takes each kind of backup with the released binary, and restores it

@@ -32,10 +32,10 @@ func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	}
 
 	for i := range c.nodes {
-		roll(i, newBinary, hold)
+		roll(i, newBinary, holdAt(oldLevel()))
 	}
-	c.awaitLevel(1, "n0", "n1", "n2")
-	wantNotActive(t, c.enqueue(), "without --max-feature-level")
+	c.awaitLevel(oldLevel(), "n0", "n1", "n2")
+	c.wantNewOperationsRefused("without --max-feature-level")
 
 	for i := range c.nodes {
 		roll(i, oldBinary)
@@ -43,11 +43,11 @@ func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 
 	roll(0, newBinary)
 	roll(1, newBinary)
-	c.awaitLevel(1, "n2")
+	c.awaitLevel(oldLevel(), "n2")
 	c.nodes[2].Kill()
 	roll(2, newBinary)
 	c.awaitLevel(fsm.MaxLevel)
-	must(t, c.enqueue())
+	c.useNewOperations()
 
 	c.oldBinaryStops(0)
 	roll(0, newBinary)
@@ -122,7 +122,7 @@ func doJob(ctx context.Context, loop *client.Loop, worker int, job int64) error 
 		return errors.Join(fmt.Errorf("the claim of %s gives %v", key, r), err)
 	}
 	appended := succeeded(loop.Append(ctx, fmt.Sprint("facts/w", worker), value, client.AppendOptions{}))
-	// A released node does not know this command, and the client has to get by without it.
+	// The first release does not know this command, and the client has to get by without it.
 	_, r, err = lease.CompleteAndClaimNext(ctx, client.Done{Result: value}, pattern, client.NextOptions{})
 	return errors.Join(appended, succeeded(r, err))
 }

@@ -3,6 +3,7 @@
 package runbooks
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"raftboard/deploy/internal/machines"
+	boardpb "raftboard/fsm/pb"
 )
 
 func TestLostMajority(t *testing.T) {
@@ -43,11 +45,19 @@ func TestUpgradeAndReturn(t *testing.T) {
 	t.Parallel()
 	build := exec.Command(filepath.Join(machines.Repository(t), "tools/compat.sh"), "binary")
 	build.Stderr = os.Stderr
-	path, err := build.Output()
+	paths, err := build.Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	released := machines.Quote(strings.TrimSpace(string(path)))
+	for path := range strings.SplitSeq(strings.TrimSpace(string(paths)), "\n") {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			t.Parallel()
+			upgradeAndReturn(t, machines.Quote(path))
+		})
+	}
+}
+
+func upgradeAndReturn(t *testing.T, released string) {
 	n := machines.New(t, "workstation", "n1", "n2", "n3")
 	for _, node := range nodes {
 		n.On(node).Run("install " + released + " /usr/bin/raftboard")
@@ -62,12 +72,15 @@ func TestUpgradeAndReturn(t *testing.T) {
 		c.wantText(c.Eventually("raftboard status"), "FEATURE LEVEL "+level)
 		c.wantData(nodes...)
 	}
-	c.follow("1. Prepare", "2. Install the new version")
-	want("/usr/bin/raftboard", "1")
+	c.follow("1. Prepare")
+	level := strings.TrimSpace(c.Eventually("raftboard status -o 'template={{.level}}'"))
+	c.Run("export level=" + level)
+	c.follow("2. Install the new version")
+	want("/usr/bin/raftboard", level)
 	c.follow("Return to the old binary")
-	want(released, "1")
+	want(released, level)
 	c.follow("2. Install the new version", "3. Raise the feature level")
-	want("/usr/bin/raftboard", "2")
+	want("/usr/bin/raftboard", fmt.Sprint(boardpb.MaxLevel))
 }
 
 func TestBackupAndRestore(t *testing.T) {
