@@ -5,6 +5,15 @@ import "strings"
 // maxColumns is the width of a spreadsheet.
 const maxColumns = 16_384
 
+// Quoting says what a quote at the start of a cell means.
+type Quoting string
+
+// The ways of quoting.
+const (
+	QuotingStandard Quoting = "standard" // it opens a quoted cell, as in RFC 4180
+	QuotingNone     Quoting = "none"     // it is text
+)
+
 // scanner splits text into records. It replaces encoding/csv, which either rejects a quote inside
 // a cell (5" disk) or, with LazyQuotes, lets an unclosed quote swallow the following rows.
 type scanner struct {
@@ -12,10 +21,32 @@ type scanner struct {
 	line      int    // the line at which text starts
 	delimiter byte
 	trim      bool // drop the spaces around cells that are not quoted
+	quoting   Quoting
+
+	// A sheet of a workbook has rows in place of text.
+	isSheet bool
+	rows    [][]string
+	columns int // of its widest row
+}
+
+func (s *scanner) more() bool { return s.text != "" || len(s.rows) > 0 }
+
+// skipTo drops the lines above the given one.
+func (s *scanner) skipTo(line int) {
+	for ; s.line < line && s.more(); s.line++ {
+		if s.isSheet {
+			s.rows = s.rows[1:]
+		}
+		_, s.text, _ = strings.Cut(s.text, "\n")
+	}
 }
 
 // next appends the cells of the next record to cells.
 func (s *scanner) next(cells []string) ([]string, error) {
+	if s.isSheet {
+		cells, s.rows, s.line = append(cells, s.rows[0]...), s.rows[1:], s.line+1
+		return cells, nil
+	}
 	for len(cells) < maxColumns {
 		cell, err := s.cell()
 		if err != nil {
@@ -37,7 +68,7 @@ func (s *scanner) next(cells []string) ([]string, error) {
 
 // cell reads up to the next delimiter or line end.
 func (s *scanner) cell() (string, error) {
-	if body, quoted := strings.CutPrefix(strings.TrimLeft(s.text, " "), `"`); quoted {
+	if body, quoted := strings.CutPrefix(strings.TrimLeft(s.text, " "), `"`); quoted && s.quoting != QuotingNone {
 		if end := closingQuote(body); end >= 0 {
 			if rest := strings.TrimLeft(body[end+1:], " "); rest == "" || s.endsCell(rest[0]) {
 				s.text = rest
@@ -45,8 +76,8 @@ func (s *scanner) cell() (string, error) {
 				return strings.ReplaceAll(body[:end], `""`, `"`), nil
 			}
 		}
-		if s.delimiter != '\t' { // many programs write TSV without any quoting
-			return "", errorAt(s.line, `put the whole cell in quotes, and write a quote inside it as ""`,
+		if s.delimiter != '\t' || s.quoting == QuotingStandard { // many programs write TSV without any quoting
+			return "", errorAt(s.line, `put the whole cell in quotes, and write a quote inside it as ""; if quotes are ordinary text in this file, add --quoting none`,
 				"a cell starts with a quote but does not end with one")
 		}
 	}

@@ -3,6 +3,7 @@ package backlogfile
 import (
 	"fmt"
 	"strings"
+	"unicode"
 )
 
 // Error is a fault in the file.
@@ -31,6 +32,28 @@ func quote(text string) string {
 	}
 	return fmt.Sprintf("%q", text)
 }
+
+// shellWord shows text from the file as an argument that can be pasted into a shell.
+func shellWord(text string) string {
+	if text != "" && !strings.ContainsFunc(text, func(c rune) bool {
+		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("._-", c)
+	}) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// tally counts the rows or cells that a note is about.
+type tally struct{ rows, first int }
+
+func (t *tally) add(line int) {
+	if t.rows == 0 {
+		t.first = line
+	}
+	t.rows++
+}
+
+func (t tally) String() string { return fmt.Sprintf("%d, the first in line %d", t.rows, t.first) }
 
 // lineAt returns the number of the line that holds the byte at offset.
 func lineAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }

@@ -18,10 +18,13 @@ const (
 	JSON      Format = "json" // one array of rows; several documents are read as JSONLines
 	JSONLines Format = "jsonl"
 	Lines     Format = "lines"
+	XLSX      Format = "xlsx"
 )
 
 // Valid reports whether f is one of the formats.
-func (f Format) Valid() bool { return slices.Contains([]Format{CSV, TSV, JSON, JSONLines, Lines}, f) }
+func (f Format) Valid() bool {
+	return slices.Contains([]Format{CSV, TSV, JSON, JSONLines, Lines, XLSX}, f)
+}
 
 // jsonStart is a constant: it matches the start of JSON rows, but not a line such as "[draft] notes".
 var jsonStart = regexp.MustCompile(`^\s*(\{\s*["'}]|\[\s*["{\[]|\[[ \t]*\n)`)
@@ -38,15 +41,15 @@ func (r *reader) detectFormat(text string) (Format, error) {
 	}
 	trimmed := strings.TrimSpace(text)
 	switch {
-	case jsonStart.MatchString(text), strings.HasPrefix(trimmed, "[") && json.Valid([]byte(trimmed)):
+	case r.opts.RowsFrom != "", jsonStart.MatchString(text), strings.HasPrefix(trimmed, "[") && json.Valid([]byte(trimmed)):
 		return JSON, nil
-	case strings.HasPrefix(trimmed, "sep="), r.opts.HeaderLine > 0, slices.ContainsFunc(r.required(), isNamedColumn):
+	case strings.HasPrefix(trimmed, "sep="), r.opts.HeaderLine > 0, r.opts.Delimiter != "", slices.ContainsFunc(r.required(), isNamedColumn):
 		return CSV, nil
 	case isJSONPerLine(trimmed):
 		return JSONLines, nil
 	}
 	for _, delimiter := range []byte(delimiters) {
-		if l := r.layoutWith(scanner{text: text, line: 1, delimiter: delimiter}); l.matching > 0 && l.matching == l.sampled {
+		if l := r.layoutWith(scanner{text: text, line: 1, delimiter: delimiter, quoting: r.opts.Quoting}); l.matching > 0 && l.matching == l.sampled {
 			return "", errorAt(0, "say which it is with --format csv or --format lines",
 				"the input could be a table with %q between its columns, or plain lines", delimiter)
 		}

@@ -3,7 +3,6 @@ package backlogfile
 import (
 	"regexp"
 	"slices"
-	"strings"
 )
 
 const (
@@ -28,11 +27,11 @@ type record struct {
 // layout is one way to read the start of a table.
 type layout struct {
 	header   record
-	titles   int   // records above the header
-	named    int   // required columns that the header has
-	sampled  int   // records of the sample below the header
-	matching int   // those of them that are as wide as a header of several columns
-	err      error // the fault that ended the sample
+	titles   []record // records above the header
+	named    int      // required columns that the header has
+	sampled  int      // records of the sample below the header
+	matching int      // those of them that are as wide as a header of several columns
+	err      error    // the fault that ended the sample
 }
 
 func (l layout) score() []int {
@@ -41,7 +40,7 @@ func (l layout) score() []int {
 
 // findLayout tries each delimiter and keeps the one that explains the start of the text best.
 func (r *reader) findLayout(text string, format Format) layout {
-	s, candidates := scanner{text: text, line: 1}, delimiters
+	s, candidates := scanner{text: text, line: 1, quoting: r.opts.Quoting}, delimiters
 	if format == TSV {
 		candidates = "\t"
 		if len(r.required()) > 0 { // the names will show whether the file has tabs at all
@@ -51,16 +50,17 @@ func (r *reader) findLayout(text string, format Format) layout {
 	if m := sepLine.FindStringSubmatch(text); m != nil {
 		s.text, s.line, candidates = text[len(m[0]):], 2, m[1]
 	}
-	for ; s.line < r.opts.HeaderLine && s.text != ""; s.line++ {
-		_, s.text, _ = strings.Cut(s.text, "\n")
+	if r.opts.Delimiter != "" {
+		candidates = r.opts.Delimiter
 	}
+	s.skipTo(r.opts.HeaderLine)
 	var best layout
 	for i := range len(candidates) {
 		s.delimiter = candidates[i]
 		l := r.layoutWith(s)
 		// A lone column that nobody named is no evidence for a delimiter, and a delimiter that
 		// occurs only inside the cells must not turn the real header into a title.
-		if i > 0 && l.named <= best.named && (width(l.header.cells) < 2 || l.titles > best.titles && 2*best.matching > best.sampled) {
+		if i > 0 && l.named <= best.named && (width(l.header.cells) < 2 || len(l.titles) > len(best.titles) && 2*best.matching > best.sampled) {
 			continue
 		}
 		if i == 0 || slices.Compare(l.score(), best.score()) > 0 {
@@ -76,19 +76,20 @@ func (r *reader) layoutWith(s scanner) layout {
 	if len(sample) == 0 {
 		return l
 	}
+	titles := 0
 	if r.opts.HeaderLine == 0 {
-		l.titles = countTitles(sample)
-		most := r.countNamed(sample[l.titles].cells)
+		titles = countTitles(sample)
+		most := r.countNamed(sample[titles].cells)
 		for i, rec := range sample {
 			if n := r.countNamed(rec.cells); n > most {
-				l.titles, most = i, n
+				titles, most = i, n
 			}
 		}
 	}
-	l.header = sample[l.titles]
+	l.titles, l.header = sample[:titles], sample[titles]
 	l.named = r.countNamed(l.header.cells)
 	columns := width(l.header.cells)
-	for _, rec := range sample[l.titles+1:] {
+	for _, rec := range sample[titles+1:] {
 		l.sampled++
 		if columns > 1 && len(rec.cells) >= columns && width(rec.cells) <= len(l.header.cells) {
 			l.matching++
@@ -99,13 +100,14 @@ func (r *reader) layoutWith(s scanner) layout {
 
 func takeSample(s scanner) ([]record, error) {
 	var sample []record
-	for blank := false; s.text != "" && len(sample) < sampleRecords; {
+	for blank := false; s.more() && len(sample) < sampleRecords; {
 		line := s.line
 		cells, err := s.next(nil)
 		if err != nil {
 			return sample, err
 		}
 		if width(cells) > 0 {
+			cells = append(cells, make([]string, max(0, s.columns-len(cells)))...)
 			sample = append(sample, record{line: line, cells: cells, afterBlank: blank, rest: s})
 		}
 		blank = width(cells) == 0

@@ -2,19 +2,26 @@ package backlogfile
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
 )
 
-// splitNeeds reads a list of ids: a JSON array, or text with commas, semicolons or line breaks.
-func splitNeeds(cell string) []string {
+// splitNeeds reads a list of ids: JSON, or text with commas, semicolons or line breaks.
+func (r *reader) splitNeeds(line int, cell string) ([]string, error) {
 	var parts []string
-	var elements []json.RawMessage
-	if strings.HasPrefix(cell, "[") && json.Unmarshal([]byte(cell), &elements) == nil {
-		for _, e := range elements {
-			parts = append(parts, render.Raw(e).Text())
+	if strings.HasPrefix(cell, "{") && json.Valid([]byte(cell)) {
+		cell = "[" + cell + "]"
+	}
+	if strings.HasPrefix(cell, "[") && json.Valid([]byte(cell)) {
+		for _, element := range (part{text: cell}).parts() {
+			id, err := r.neededID(line, element)
+			if err != nil {
+				return nil, err
+			}
+			parts = append(parts, id)
 		}
 	} else {
 		for part := range strings.FieldsFuncSeq(cell, func(c rune) bool { return c == ',' || c == ';' || c == '\n' }) {
@@ -30,7 +37,33 @@ func splitNeeds(cell string) []string {
 			ids = append(ids, id)
 		}
 	}
-	return ids
+	return ids, nil
+}
+
+// neededID returns the id in one element of a list of needs. Issue trackers export objects there, and
+// list links that block nothing among them; the id of such a link is "".
+func (r *reader) neededID(line int, element part) (string, error) {
+	if element.text[0] != '{' {
+		return render.Raw(element.text).Text(), nil
+	}
+	if kind, found := element.find("type"); found &&
+		slices.Contains([]string{"related", "relatesto", "discoveredfrom", "parentchild"}, foldName(render.Raw(kind.text).Text())) {
+		r.looseLinks.add(line)
+		return "", nil
+	}
+	names := []string{"depends_on_id", "depends_on", "key", "id"}
+	if r.id.seen {
+		names = slices.Insert(names, 2, r.id.name)
+	}
+	for _, name := range names {
+		if id, found := element.find(name); found {
+			return render.Raw(id.text).Text(), nil
+		}
+	}
+	if _, values := fieldsOf(element, nil); len(values) == 1 {
+		return render.Raw(values[0]).Text(), nil
+	}
+	return "", errorAt(line, `list plain ids, or give each object a field "depends_on_id" or "id"`, "no field of the need %s is known to hold an id", quote(element.text))
 }
 
 // resolveNeeds replaces the ids in the items' needs with keys. It runs after the last row,
@@ -38,6 +71,13 @@ func splitNeeds(cell string) []string {
 func (r *reader) resolveNeeds() error {
 	// An id fills the key's only placeholder, unless the ids come from a column that the key does not use.
 	fillsKey := len(r.keyColumns) == 1 && (r.keyColumns[0] == r.id || !r.id.seen)
+	if fillsKey {
+		key := r.opts.Key // the function must not keep the reader in memory
+		r.file.KeyOfID = func(id string) string { return key.expand(func(int) string { return id }) }
+	}
+	if r.looseLinks.rows > 0 {
+		r.note("links of the types related, discovered-from and parent-child block nothing, so they are not needs (%v)", r.looseLinks)
+	}
 	const hint = `list ids of rows or whole keys; the ids are the key's only column, or else the column "id"`
 	for i, item := range r.file.Items {
 		for j, id := range item.Needs {
@@ -50,7 +90,7 @@ func (r *reader) resolveNeeds() error {
 				key = r.file.Items[rows[0]].Key
 			case strings.Contains(id, "/"):
 			case fillsKey:
-				key = r.opts.Key.expand(func(int) string { return id })
+				key = r.file.KeyOfID(id)
 			default:
 				return errorAt(r.file.Lines[i], hint, "the row needs %s, but no row has that id", quote(id))
 			}

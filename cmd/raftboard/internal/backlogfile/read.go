@@ -1,6 +1,7 @@
 package backlogfile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"math"
@@ -12,10 +13,14 @@ import (
 
 // Options say how to read a file. Only Key is required.
 type Options struct {
-	Name         string // the file's name, whose extension suggests the format
-	Format       Format // "" detects it
-	Encoding     string // a WHATWG label; "" detects it, and a byte order mark overrides it
-	HeaderLine   int    // of a table; 0 detects it
+	Name         string  // the file's name, whose extension suggests the format
+	Format       Format  // "" detects it
+	Encoding     string  // a WHATWG label; "" detects it, and a byte order mark overrides it
+	HeaderLine   int     // of a table; 0 detects it
+	Delimiter    string  // of a table: one byte, which is "\n" for a single column; "" detects it
+	Quoting      Quoting // of a table; "" is QuotingStandard, but refuses a file that may have none
+	Sheet        string  // of a workbook; "" takes the only one with data
+	RowsFrom     string  // the path of the array inside a JSON object that holds the rows
 	Key          Template
 	PriorityFrom string // a column
 	NeedsFrom    string // a column
@@ -27,15 +32,21 @@ type File struct {
 	Items  []*boardpb.Item
 	Lines  []int    // the line in which each item's row starts
 	Notes  []string // guesses that the user should see
+	// KeyOfID makes the key of an item that is not in the file. It is nil if an id is not enough for that.
+	KeyOfID func(id string) string
 }
 
 // limits bound the memory that a file can take. The items have a limit of their own, because
 // every value repeats the column names.
-type limits struct{ fileBytes, itemBytes, rows int }
+type limits struct {
+	fileBytes, itemBytes int64
+	anyExpansionBytes    int64 // up to this size, a packed file may exceed maxExpansion
+	rows                 int
+}
 
 // Read turns the whole input into items with valid, distinct keys. A fault in the input is an *Error.
 func Read(in io.Reader, opts Options) (*File, error) {
-	return read(in, opts, limits{fileBytes: 256 << 20, itemBytes: 512 << 20, rows: 2_000_000})
+	return read(in, opts, limits{fileBytes: 2 << 30, itemBytes: 4 << 30, anyExpansionBytes: 256 << 20, rows: 5_000_000})
 }
 
 type reader struct {
@@ -48,32 +59,17 @@ type reader struct {
 	keyColumns          []*column // one for each placeholder; nil for a built-in
 	priority, needs, id *column
 
-	itemBytes int
-	lineByKey map[string]int
-	rowsByID  map[string][]int
+	itemBytes             int64
+	rowByKey              map[string]int
+	rowsByID              map[string][]int
+	equalRows, looseLinks tally
 }
 
 func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	r := newReader(opts, lim)
-	text, err := r.readText(in)
-	if err != nil {
-		return nil, err
-	}
-	text = withoutCodeFence(text)
-	if r.file.Format = opts.Format; opts.Format == "" {
-		if r.file.Format, err = r.detectFormat(text); err != nil {
-			return nil, err
-		}
-	}
-	switch r.file.Format {
-	case CSV, TSV:
-		err = r.readTable(text, r.file.Format)
-	case JSON, JSONLines:
-		err = r.readJSON(text, r.file.Format)
-	case Lines:
-		err = r.readLines(text)
-	default:
-		err = fmt.Errorf("the format %q is unknown", r.file.Format)
+	raw, err := r.readBytes(in)
+	if err == nil {
+		err = r.readRows(raw)
 	}
 	if err == nil && len(r.file.Items) > 0 {
 		err = r.checkColumns(0)
@@ -84,12 +80,69 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.equalRows.rows > 0 {
+		r.note("rows that equal an earlier one get its key, so they are posted once (%v); {@row} in --key keeps them apart", r.equalRows)
+	}
 	file := r.file // a copy, so that the reader's maps can be freed
 	return &file, nil
 }
 
+// readRows chooses the format, and reads the rows in it.
+func (r *reader) readRows(raw string) error {
+	r.file.Format = r.opts.Format
+	if strings.HasPrefix(raw, zipMagic) || raw == "" && strings.HasSuffix(r.opts.Name, ".xlsx") {
+		r.file.Format = XLSX
+	} else if err := refuseBinary(raw); err != nil {
+		return err
+	}
+	text, err := raw, error(nil)
+	if r.file.Format != XLSX {
+		if text, err = r.decode(raw); err != nil {
+			return err
+		}
+		text = withoutCodeFence(text)
+	}
+	if r.file.Format == "" {
+		if r.file.Format, err = r.detectFormat(text); err != nil {
+			return err
+		}
+	}
+	if err := r.checkOptions(); err != nil {
+		return err
+	}
+	switch r.file.Format {
+	case XLSX:
+		return r.readWorkbook(raw)
+	case CSV, TSV:
+		return r.readTable(r.findLayout(text, r.file.Format))
+	case JSON, JSONLines:
+		return r.readJSON(text, r.file.Format)
+	case Lines:
+		return r.readLines(text)
+	}
+	return fmt.Errorf("the format %q is unknown", r.file.Format)
+}
+
+// checkOptions refuses an option that would have no effect in the file's format.
+func (r *reader) checkOptions() error {
+	format, flag := r.file.Format, ""
+	switch isTable := format == CSV || format == TSV; {
+	case r.opts.Sheet != "" && format != XLSX:
+		flag = "--sheet"
+	case r.opts.RowsFrom != "" && format != JSON && format != JSONLines:
+		flag = "--rows-from"
+	case r.opts.Delimiter != "" && !isTable:
+		flag = "--delimiter"
+	case r.opts.Quoting != "" && !isTable:
+		flag = "--quoting"
+	default:
+		return nil
+	}
+	return errorAt(0, "leave it out, or name another format with --format", "%s does not apply to the format %s", flag, format)
+}
+
 func newReader(opts Options, lim limits) *reader {
-	r := &reader{opts: opts, limits: lim, lineByKey: map[string]int{}, rowsByID: map[string][]int{}}
+	r := &reader{opts: opts, limits: lim, rowByKey: map[string]int{}, rowsByID: map[string][]int{}}
 	r.keyColumns = make([]*column, len(opts.Key.placeholders))
 	for i, p := range opts.Key.placeholders {
 		if p.isColumn() {
@@ -124,20 +177,27 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if err != nil {
 		return err
 	}
-	if first, taken := r.lineByKey[key]; taken {
-		return errorAt(line, "remove one of the rows, or add {@row} to --key", "the key %s is also the key of line %d", key, first)
+	if first, taken := r.rowByKey[key]; taken {
+		if r.opts.Key.hashes() && bytes.Equal(value, r.file.Items[first].Value) {
+			r.equalRows.add(line)
+			return nil
+		}
+		return errorAt(line, "remove one of the rows, or add {@row} to --key", "the key %s is also the key of line %d", key, r.file.Lines[first])
 	}
-	r.lineByKey[key] = line
-	item := &boardpb.Item{Key: key, Value: value, Needs: splitNeeds(r.needs.in(cells))}
-	if r.itemBytes += len(value) + len(key)*(1+len(item.Needs)); r.itemBytes > r.limits.itemBytes {
+	r.rowByKey[key] = len(r.file.Items)
+	item := &boardpb.Item{Key: key, Value: value}
+	if item.Needs, err = r.splitNeeds(line, r.needs.in(cells)); err != nil {
+		return err
+	}
+	if r.itemBytes += int64(len(value) + len(key)*(1+len(item.Needs))); r.itemBytes > r.limits.itemBytes {
 		return errorAt(line, splitHint, "the items take more than %d bytes", r.limits.itemBytes)
 	}
 	if cell := r.priority.in(cells); cell != "" {
-		// Data frames and spreadsheets write 3 as 3.0 or 3,0.
-		n, err := strconv.ParseFloat(strings.Replace(cell, ",", ".", 1), 64)
+		// Data frames and spreadsheets write 3 as 3.0 or 3,0, and issue trackers as P3.
+		n, err := strconv.ParseFloat(strings.Replace(strings.TrimPrefix(strings.ToLower(cell), "p"), ",", ".", 1), 64)
 		if err != nil || n < 0 || n > 9 || n != math.Trunc(n) {
 			return errorAt(line, "0 is claimed first; an empty cell takes --priority, or 5",
-				"the priority %s is not a whole number from 0 to 9", quote(cell))
+				"the priority %s is not a whole number from 0 to 9, or P0 to P9", quote(cell))
 		}
 		item.Priority = new(uint32(n))
 	}

@@ -84,6 +84,25 @@ func goodFiles() []example {
 	needs, table := Options{NeedsFrom: "after"}, Options{Format: CSV}
 	return []example{
 		{text: "", want: ""},
+		{text: "PAR1\n", key: "c/{line}", want: `1 c/PAR1 "PAR1"`},
+		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingNone}, want: `2 c/1 {"id":"1","t":"\"a"} | 3 c/2 {"id":"2","t":"b\""}`},
+		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}`},
+		{text: "id\tt\n1\t\"if x:\n\ty\"\n", want: `2 c/1 {"id":"1","t":"if x:\n\ty"}`},
+		{text: "id,t\na,\"Dear Bo\nwell, yes\"\n", want: `2 c/a {"id":"a","t":"Dear Bo\nwell, yes"}`},
+		{text: "by\nA, B\nC; D\n", key: "c/{@row}", opts: Options{Delimiter: "\n"}, want: `2 c/1 {"by":"A, B"} | 3 c/2 {"by":"C; D"} | line 1 names the columns: "by"`},
+		{text: `{"n":2,"my data":[{"id":1},{"id":2}]}`, key: "c/{@row}",
+			want: `1 c/1 {"n":2,"my data":[{"id":1},{"id":2}]} | the whole file is one row; --rows-from 'my data' posts the elements of that array instead (2)`},
+		{text: "{\"a\": {\"b\": [\n{\"id\": 1},\n{\"id\": 2}]}}\n{\"a\":{\"b\":[]}}", opts: Options{RowsFrom: "a.b"}, want: `2 c/1 {"id":1} | 3 c/2 {"id":2}`},
+		{text: "{}\n{ }\n", key: "c/{@hash}",
+			want: `1 c/44136fa355b3678a1146ad16 {} | rows that equal an earlier one get its key, so they are posted once (1, the first in line 2); {@row} in --key keeps them apart`},
+		{text: `{"meta":{"ID":"a/0","l":[0,"P2"]}}` + "\n" + `{"meta.id":"b"}`, key: "c/{meta.id}", opts: Options{PriorityFrom: "meta.l.1"},
+			want: `1 c/a/0 {"meta":{"ID":"a/0","l":[0,"P2"]}} p2 | 2 c/b {"meta.id":"b"}`},
+		{text: `{"id": 1, "x": [NaN, -Infinity, -1], "t": "NaN \\\" NaN\\"}`, opts: Options{Format: JSONLines},
+			want: `1 c/1 {"id":1,"x":[null,"-Infinity",-1],"t":"NaN \\\" NaN\\"} | the whole file is one row; --rows-from x posts the elements of that array instead (3) | ` +
+				`JSON has only finite numbers, so NaN is stored as null and Infinity as "Infinity" (1, the first in line 1)`},
+		{text: `[{"id":"b","after":[{"issue_id":"b","depends_on_id":"a"},{"task":7},{"id":"e","type":"related"}]}]`, opts: needs,
+			want: `1 c/b {"id":"b","after":[{"issue_id":"b","depends_on_id":"a"},{"task":7},{"id":"e","type":"related"}]} [c/a c/7] | ` +
+				`links of the types related, discovered-from and parent-child block nothing, so they are not needs (1, the first in line 1)`},
 		{text: "a b/c.go\r\n\n007\n", key: "c/{@row}", want: `1 c/1 "a b/c.go" | 3 c/2 "007"`},
 		{text: "[draft] a\n", key: "c/{@row}", want: `1 c/1 "[draft] a"`},
 		{text: "\"a\"\n\"b\"\n", key: "c/{line}", want: `1 c/a "a" | 2 c/b "b"`},
@@ -151,11 +170,29 @@ func badFiles() []example {
 		{text: "a,b\n1,2\n", key: "c/{@row}", want: "the input could be a table"},
 		{text: "id,x\na,é\nb,\xe9\n", want: "line 3: the text is not valid UTF-8"},
 		{text: "a\x00b\x00", want: "line 1: the text has a NUL"},
-		{text: "PK\x03\x04", want: "the input is a workbook"},
+		{text: "PK\x03\x04", want: "the workbook is cut off"},
 		{text: "{\"id\":1}\n{\"id\":2\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
 		{text: "{\"id\":1}\n]\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
 		{text: "[{\"id\":1},\n{\"id\":2}", want: "line 2: the text is not valid JSON"},
-		{text: "007\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the line is not one JSON value"},
+		{text: "007\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the text is not valid JSON"},
+		{text: "1 2\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the line is not one JSON value"},
+
+		{text: "id\ttext\n1\t\"so long\n2\tb\n3\ta pipe of 2\"\n", want: "line 2: the file is ambiguous: a quote opens a cell that ends in line 4"},
+		{text: "id,text\n1,\"so long\n2,b\n3,a pipe of 2\"\n", want: "line 2: the file is ambiguous: a quote"},
+		{text: "id\ttext\n1\t\"x\n", opts: Options{Quoting: QuotingStandard}, want: "line 2: a cell starts with a quote"},
+		{text: "authors\nSmith; Jones\nLee; Park\n", key: "c/{@row}", opts: Options{Format: CSV}, want: `line 1: the file is ambiguous: "authors" may be`},
+		{text: "authors\nSmith, Jones\nLee, Park\n", key: "c/{@row}", opts: Options{Format: CSV}, want: `line 1: the file is ambiguous: "authors" may be`},
+		{text: "tags\na|b\nc|d\n", key: "c/{@row}", opts: Options{Format: CSV}, want: `line 1: the file is ambiguous: "tags" may be`},
+		{text: "id,x,y\na,1,2\nb,1", want: "line 3: the file ends after 2 of the row's 3 cells"},
+		{text: "{\"id\":1}\n{\"id\":\"a", want: "line 2: the text is not valid JSON: it ends inside a value"},
+		{text: "[{\"id\":NaN,\"x\":1},\n]", key: "c/{@row}", want: "line 1: the text is not valid JSON: it has a trailing comma"},
+		{text: "[[1 2]]", key: "c/{@row}", want: "line 1: the text is not valid JSON"},
+		{text: `{"data":{"id":1}}`, opts: Options{RowsFrom: "data"}, want: `line 1: the JSON has no array "data"`},
+		{text: "id\na\n", opts: Options{Sheet: "a"}, want: "--sheet does not apply to the format csv"},
+		{text: "{\"t\":1,\"x\":1}\n{\"t\":1,\"x\":2}", key: "c/{t:hash}", want: "line 2: the key c/"},
+		{text: `{"id":1,"after":[{"a":2,"b":3}]}`, opts: needs, want: "line 1: no field of the need"},
+		{text: "PAR1\x15\x04\x15\x00PAR1", want: "the input is a Parquet file"},
+		{text: "\x28\xb5\x2f\xfd\x04", want: "the input is compressed with zstd"},
 		{text: "{\"id\":1,\n\"id\":2}", want: "line 2: a board cannot store"},
 		{text: "{\"id\":1}\n{}", want: `line 2: there is no column "id"`},
 		{text: `{"id":1}`, opts: needs, want: `there is no column "after"`},
@@ -230,6 +267,31 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
+// JSON gives the same values as with encoding/json, unless it has Python's numbers.
+func FuzzJSONRows(f *testing.F) {
+	for _, text := range []string{`[ {"a\"": [1, "\\"]} , -2e3,"x" ]`, `[1,]`, `[1 2]`, `[]`, `[tru e]`, `[[]]]`} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		var want []json.RawMessage
+		_, _, why := board.CheckJSON([]byte(text))
+		valid := json.Unmarshal([]byte(text), &want) == nil
+		if !strings.HasPrefix(text, "[") || !strings.HasSuffix(text, "]") || strings.ContainsAny(text, "NI\r\n") || !utf8.ValidString(text) || valid && why != "" {
+			return
+		}
+		file, err := Read(strings.NewReader(text), Options{Format: JSON, Key: template(t, "c/{@row}")})
+		if (err == nil) != valid || valid && len(file.Items) != len(want) {
+			t.Fatalf("%v, %v", file, err)
+		}
+		for i, row := range want {
+			var value bytes.Buffer
+			if err := json.Compact(&value, row); err != nil || !bytes.Equal(value.Bytes(), file.Items[i].Value) {
+				t.Fatalf("%s became %s", row, file.Items[i].Value)
+			}
+		}
+	})
+}
+
 // Cells that encoding/csv wrote are read back unchanged.
 func FuzzCells(f *testing.F) {
 	f.Add("a;b|c", " \"x\"\n,y", uint8(0))
@@ -244,7 +306,7 @@ func FuzzCells(f *testing.F) {
 		if err := w.WriteAll([][]string{{"x", "id", "y"}, {x, "a", y}}); err != nil {
 			t.Fatal(err)
 		}
-		file, err := Read(&text, Options{Format: CSV, Key: template(t, "c/{id}")})
+		file, err := Read(&text, Options{Format: CSV, Quoting: QuotingStandard, Key: template(t, "c/{id}")})
 		if err != nil || len(file.Items) != 1 {
 			t.Fatalf("%v, %v", file, err)
 		}

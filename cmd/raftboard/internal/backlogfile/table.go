@@ -9,14 +9,16 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
-// readTable reads CSV or TSV. A row becomes a JSON object of strings.
-func (r *reader) readTable(text string, format Format) error {
-	l := r.findLayout(text, format)
+// readTable reads CSV, TSV or a sheet. A row becomes a JSON object of strings.
+func (r *reader) readTable(l layout) error {
 	header, s := l.header.cells, l.header.rest
 	if header == nil || l.err != nil && l.named < len(r.required()) {
 		return l.err
 	}
-	if l.titles > 0 {
+	if err := r.checkTitle(l); err != nil {
+		return err
+	}
+	if len(l.titles) > 0 {
 		r.note("line %d is the header, and the text above it is skipped; --header-line names another line", l.header.line)
 	}
 	for i, name := range header {
@@ -36,11 +38,15 @@ func (r *reader) readTable(text string, format Format) error {
 	members, named := r.memberNames(header), width(header)
 	var cells []string
 	var value []byte
-	var short, repeated []int
-	for s.text != "" {
-		line := s.line
+	var short, repeated tally
+	for s.more() {
+		line, rest := s.line, s.text
 		var err error
 		if cells, err = s.next(cells[:0]); err != nil {
+			return err
+		}
+		record := rest[:len(rest)-len(s.text)]
+		if err := r.checkSwallowed(line, record, s.delimiter, len(header)); err != nil {
 			return err
 		}
 		switch filled := width(cells); {
@@ -51,11 +57,17 @@ func (r *reader) readTable(text string, format Format) error {
 		case filled > len(header):
 			return errorAt(line, fmt.Sprintf("put quotes around a cell that contains %q, or name the real header with --header-line", s.delimiter),
 				"the row has %d cells, but the header in line %d has %d", filled, l.header.line, len(header))
-		case named > 1 && slices.Equal(cells, header):
-			repeated = append(repeated, line)
+		case named > 1 && slices.Equal(cells[:filled], header[:named]):
+			repeated.add(line)
 			continue
 		case len(cells) < named:
-			short = append(short, line)
+			if !s.isSheet { // which stores no empty cells
+				if short.rows == 0 && !strings.HasSuffix(record, "\n") {
+					return errorAt(line, "copy or export the file again; if the row is complete, add a line break behind it",
+						"the file ends after %d of the row's %d cells, so it may be cut off", len(cells), named)
+				}
+				short.add(line)
+			}
 			cells = append(cells, make([]string, named-len(cells))...)
 		}
 		value = append(value[:0], '{')
@@ -72,11 +84,11 @@ func (r *reader) readTable(text string, format Format) error {
 	if slices.Contains([]string{"total", "totals", "grandtotal", "sum"}, strings.TrimSuffix(foldName(lastLabel), ":")) {
 		r.note("line %d looks like a row of totals, but it becomes an item like any other row", r.file.Lines[len(r.file.Lines)-1])
 	}
-	if len(short) > 0 {
-		r.note("rows with fewer cells than the header get empty ones (%d, the first in line %d)", len(short), short[0])
+	if short.rows > 0 {
+		r.note("rows with fewer cells than the header get empty ones (%v)", short)
 	}
-	if len(repeated) > 0 {
-		r.note("rows that repeat the header are skipped (%d, the first in line %d)", len(repeated), repeated[0])
+	if repeated.rows > 0 {
+		r.note("rows that repeat the header are skipped (%v)", repeated)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -52,6 +53,11 @@ func ParseTemplate(text string) (Template, error) {
 		return t, fmt.Errorf("%q cannot make a valid key: %s", text, why)
 	}
 	return t, nil
+}
+
+// hashes reports whether the key is made from a hash.
+func (t Template) hashes() bool {
+	return slices.ContainsFunc(t.placeholders, func(p placeholder) bool { return p.hashed || p.name == rowHash })
 }
 
 // expand replaces each placeholder with the text that fill returns for its index.

@@ -1,7 +1,6 @@
 package backlogfile
 
 import (
-	"io"
 	"strings"
 	"unicode/utf8"
 
@@ -19,21 +18,8 @@ const (
 	splitHint     = "split the file and post the parts one after the other, prerequisites first"
 )
 
-// readText returns the input as UTF-8 whose lines end with "\n".
-func (r *reader) readText(in io.Reader) (string, error) {
-	var raw strings.Builder
-	if _, err := io.Copy(&raw, io.LimitReader(in, int64(r.limits.fileBytes)+1)); err != nil {
-		return "", err
-	}
-	text := raw.String()
-	if len(text) > r.limits.fileBytes {
-		return "", errorAt(0, splitHint, "the input is larger than %d bytes", r.limits.fileBytes)
-	}
-	for _, magic := range []string{"PK\x03\x04", "\xd0\xcf\x11\xe0", "\x1f\x8b"} {
-		if strings.HasPrefix(text, magic) {
-			return "", errorAt(0, "save the sheet as CSV, or unpack the file", "the input is a workbook or a compressed file, not text")
-		}
-	}
+// decode returns the input as UTF-8 whose lines end with "\n".
+func (r *reader) decode(text string) (string, error) {
 	enc, err := r.encodingOf(text)
 	if err != nil {
 		return "", err
@@ -65,7 +51,7 @@ func (r *reader) readText(in io.Reader) (string, error) {
 func withoutCodeFence(text string) string {
 	body, closed := strings.CutSuffix(strings.TrimRight(text, " \n"), "\n```")
 	if start := strings.IndexByte(body, '\n'); closed && start >= 0 && strings.HasPrefix(body, "```") {
-		return body[start:]
+		return text[start : len(body)+1]
 	}
 	return text
 }
@@ -96,6 +82,9 @@ func (r *reader) encodingOf(raw string) (encoding.Encoding, error) {
 
 // firstInvalid returns the offset of the first byte that is not UTF-8, or -1.
 func firstInvalid(text string) int {
+	if utf8.ValidString(text) { // much faster than the search
+		return -1
+	}
 	for at, c := range text {
 		if c == utf8.RuneError && !strings.HasPrefix(text[at:], "\ufffd") {
 			return at

@@ -26,7 +26,7 @@ type orderFlags struct {
 
 func (f *orderFlags) declare(fs *pflag.FlagSet) {
 	fs.Func("priority", "from `0..9`; 0 is claimed first (default 5)", func(text string) error {
-		if len(text) != 1 || text[0] < '0' || text[0] > '9' {
+		if text = strings.TrimPrefix(strings.ToLower(text), "p"); len(text) != 1 || text[0] < '0' || text[0] > '9' {
 			return errors.New("a priority is a whole number from 0 to 9")
 		}
 		f.priority = new(uint32(text[0] - '0'))
@@ -70,9 +70,9 @@ func (a *app) postCommand() *cobra.Command {
 	var keys []string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE", Short: "Offer work: one item, or one for each row of a file",
-		Long: "--from reads CSV, TSV, JSON Lines, a JSON array or plain lines, up to 256 MiB and 2,000,000 rows. A row is the\n" +
-			"item's value. The whole file is checked first. After an interruption, run the command again to post the rest.\n" +
-			"TEMPLATE takes {COLUMN}, {line} for a plain line, {@row} for the row's number, {@hash} for a hash of the row,\n" +
+		Long: "--from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped, up to 2 GiB and 5,000,000 rows.\n" +
+			"A row is the item's value. The whole file is checked first. After an interruption, run it again to post the rest.\n" +
+			"TEMPLATE takes {COLUMN} or {meta.id}, {line} for a plain line, {@row} for the row's number, {@hash} for its hash,\n" +
 			"and {COLUMN:hash}. For example: find . -type f | raftboard post --from - --key 'claims/{@hash}'\n" +
 			"--priority, --delay and --needs apply to every row. If a key exists with another value, the exit code is 4.",
 		Examples: [2]string{`raftboard post claims/review-api '{"pr":17}' --priority 2 --needs claims/build`,

@@ -33,12 +33,30 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.path, "from", "", "post an item for each row of this `file` (- is standard input)")
 	fs.StringVar(&f.read.PriorityFrom, "priority-from", "", "the `column` with the row's priority")
 	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "the `column` that lists the ids or keys that the row needs")
-	fs.StringVar((*string)(&f.read.Format), "format", "", "csv, tsv, json, jsonl or lines (default: detected)")
+	fs.StringVar((*string)(&f.read.Format), "format", "", "csv, tsv, json, jsonl, xlsx or lines (default: detected)")
 	fs.StringVar(&f.read.Encoding, "encoding", "", "the file's encoding, such as windows-1250 or shift_jis (default: detected)")
 	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "the line with the column names (default: detected)")
+	fs.Func("delimiter", "the `character` between the columns, tab, or none for a single column (default: detected)", f.setDelimiter)
+	fs.StringVar((*string)(&f.read.Quoting), "quoting", "", "standard if quotes enclose cells, none if they are text (default: detected)")
+	fs.StringVar(&f.read.Sheet, "sheet", "", "the `name` of the workbook's sheet (default: the only one with data)")
+	fs.StringVar(&f.read.RowsFrom, "rows-from", "", "the `field` of a JSON object whose array holds the rows, such as data")
 	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
 	fs.BoolVar(&f.post.Afresh, "afresh", false, "do not resume an earlier run: post its purged items again")
 	fs.Var((*cli.LongDuration)(&f.post.WaitForRoom), "wait", "whenever the board is full, wait this long for room")
+}
+
+func (f *fromFlags) setDelimiter(text string) error {
+	switch {
+	case text == "tab", text == `\t`:
+		f.read.Delimiter = "\t"
+	case text == "none":
+		f.read.Delimiter = "\n"
+	case len(text) == 1 && text != `"`:
+		f.read.Delimiter = text
+	default:
+		return errors.New("a delimiter is one ASCII character other than a quote, or tab, or none")
+	}
+	return nil
 }
 
 // place names a line of the input, or with 0 the whole input.
@@ -105,7 +123,9 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 	case f.template == "":
 		return nil, exitcode.Usagef(postFromUsage+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
 	case f.read.Format != "" && !f.read.Format.Valid():
-		return nil, exitcode.Usagef("--format csv", "--format %q is none of csv, tsv, json, jsonl, lines", f.read.Format)
+		return nil, exitcode.Usagef("--format csv", "--format %q is none of csv, tsv, json, jsonl, xlsx, lines", f.read.Format)
+	case f.read.Quoting != "" && f.read.Quoting != backlogfile.QuotingStandard && f.read.Quoting != backlogfile.QuotingNone:
+		return nil, exitcode.Usagef("--quoting none", "--quoting %q is neither standard nor none", f.read.Quoting)
 	case f.read.HeaderLine < 0:
 		return nil, exitcode.Usagef("--header-line 1", "lines count from 1")
 	}

@@ -1,0 +1,74 @@
+package backlogfile
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+)
+
+// checkTitle refuses a table whose title may be the header of a single column, with the delimiter
+// inside its cells. A column name in a flag, or a flag for the layout, settles the question.
+func (r *reader) checkTitle(l layout) error {
+	delimiter := l.header.rest.delimiter
+	if len(l.titles) == 0 || l.named > 0 || r.opts.Delimiter != "" || l.header.rest.isSheet || delimiter == '\t' ||
+		strings.TrimSpace(l.header.cells[0]) == "" { // as in a Markdown table
+		return nil
+	}
+	for _, title := range l.titles {
+		if len(title.cells) > 1 || strings.Contains(title.cells[0], ",") {
+			return nil
+		}
+	}
+	likeProse := len(l.header.cells) > 1 && strings.HasPrefix(l.header.cells[1], " ")
+	if !likeProse && (delimiter == ',' || l.header.afterBlank) {
+		return nil
+	}
+	first := l.titles[0]
+	return errorAt(first.line, fmt.Sprintf("if the file has one column, add --delimiter none; if line %d is the header, add --header-line %[1]d", l.header.line),
+		"the file is ambiguous: %s may be the header of a single column, or a title above a table with %q between its columns", quote(first.cells[0]), delimiter)
+}
+
+// checkSwallowed refuses a record of several lines if those lines are rows by themselves. That is
+// what becomes of a file without quoting in which one cell starts with a quote and a later one ends with one.
+func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns int) error {
+	first, rest, _ := strings.Cut(strings.TrimSuffix(record, "\n"), "\n")
+	separator := string(delimiter)
+	if rest == "" || r.opts.Quoting != "" || strings.Count(first, separator) != columns-1 || columns == 1 && delimiter != '\t' {
+		return nil
+	}
+	label, _, _ := strings.Cut(first, separator)
+	lines, rows := 0, 0
+	for text := range strings.SplitSeq(rest, "\n") {
+		if strings.TrimSpace(text) == "" {
+			continue
+		}
+		lines++
+		start, _, _ := strings.Cut(text, separator)
+		isRow := strings.Count(text, separator) == columns-1 && (start == "") == (label == "")
+		// Commas are common in text, and CSV is quoted as a rule, so it takes more evidence than TSV.
+		if isRow && (delimiter == '\t' || shapeOf(start) == shapeOf(label) && !strings.HasPrefix(text[len(start):], separator+" ")) {
+			rows++
+		}
+	}
+	if 2*rows <= lines {
+		return nil
+	}
+	return errorAt(line, "if each line is a row and quotes are ordinary text, add --quoting none; if the cell has several lines, add --quoting standard",
+		"the file is ambiguous: a quote opens a cell that ends in line %d, but the lines in it look like rows", line+1+strings.Count(rest, "\n"))
+}
+
+// shapeOf reduces each run of letters or digits to one sign, so that task-7 and task-12 are alike.
+func shapeOf(cell string) string {
+	var shape []rune
+	for _, c := range cell {
+		if unicode.IsDigit(c) {
+			c = '0'
+		} else if unicode.IsLetter(c) {
+			c = 'a'
+		}
+		if len(shape) == 0 || shape[len(shape)-1] != c {
+			shape = append(shape, c)
+		}
+	}
+	return string(shape)
+}

@@ -1,0 +1,148 @@
+package backlogfile
+
+import (
+	"encoding/xml"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// The kinds of number that do not become plain digits.
+const (
+	kindDate     = "date"
+	kindDateTime = "moment"
+	kindTime     = "clock"
+	kindDuration = "elapsed"
+)
+
+// cellReader turns cells into text that does not depend on the locale or on how many digits a cell shows.
+//
+// The library's rows carry no types. So each number format of the workbook is replaced with one that
+// prints only its kind, and every cell is read both as stored and as formatted.
+type cellReader struct {
+	epoch time.Time
+	long  tally // numbers of more than 15 digits
+}
+
+func newCellReader(book *excelize.File) (*cellReader, error) {
+	props, err := book.GetWorkbookProps()
+	if err != nil {
+		return nil, err
+	}
+	c := &cellReader{epoch: time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)}
+	if props.Date1904 != nil && *props.Date1904 {
+		c.epoch = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
+	}
+	styles := book.Styles
+	if styles == nil || styles.CellXfs == nil {
+		return c, nil
+	}
+	codes := map[int]string{}
+	if styles.NumFmts != nil {
+		for _, format := range styles.NumFmts.NumFmt {
+			codes[format.NumFmtID] = format.FormatCode
+		}
+	}
+	replaced := map[int]bool{}
+	formats := []byte("<numFmts>")
+	for i, style := range styles.CellXfs.Xf {
+		if style.NumFmtID == nil {
+			continue
+		}
+		id := *style.NumFmtID
+		code := codes[id]
+		if kind := kindOf(id, code); kind != "" {
+			code = fmt.Sprintf(`"%s";"%[1]s";"%[1]s"`, kind)
+		} else if len(code) < 2 || strings.Trim(code, "0") != "" { // a format such as 00000 gives an id its zeros
+			styles.CellXfs.Xf[i].NumFmtID = nil
+			continue
+		}
+		if !replaced[id] {
+			replaced[id], formats = true, fmt.Appendf(formats, "<numFmt numFmtId='%d' formatCode='%s'/>", id, code)
+		}
+	}
+	styles.NumFmts = nil // its type is not exported, so only the decoder can make a new one
+	return c, xml.Unmarshal(append(formats, "</numFmts>"...), &styles.NumFmts)
+}
+
+// These are constants. They match the parts of a number format that count hours beyond a day, and
+// those that stand for no digit.
+var (
+	elapsedCode = regexp.MustCompile(`\[(h+|m+|s+)\]`)
+	literalCode = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
+)
+
+// kindOf classifies a number format by its code, or without one by its id in ECMA-376.
+func kindOf(id int, code string) string {
+	code = strings.ToLower(code)
+	letters := literalCode.ReplaceAllString(code, "")
+	hasTime := strings.ContainsAny(letters, "hs")
+	among := func(first, last int) bool { return code == "" && first <= id && id <= last }
+	switch {
+	case among(46, 46), elapsedCode.MatchString(code):
+		return kindDuration
+	case among(22, 22), hasTime && strings.ContainsAny(letters, "yd"):
+		return kindDateTime
+	case among(18, 21), among(32, 35), among(45, 47), hasTime:
+		return kindTime
+	case among(14, 17), among(27, 36), among(50, 58), strings.ContainsAny(letters, "ymd"):
+		return kindDate
+	}
+	return ""
+}
+
+// text returns a cell, given what the workbook stores and what the replaced format makes of it.
+func (c *cellReader) text(line int, stored, formatted string) string {
+	if stored == formatted {
+		return strings.ReplaceAll(stored, "\r\n", "\n")
+	}
+	number, err := strconv.ParseFloat(stored, 64)
+	kind := strings.TrimPrefix(formatted, "-")
+	const lastDay = 2_958_465 // 9999-12-31
+	switch {
+	case err != nil: // a date that is stored in ISO 8601
+		return stored
+	case formatted == "TRUE", formatted == "FALSE":
+		return formatted
+	case math.Abs(number) <= lastDay && (kind == kindDate || kind == kindDateTime || kind == kindTime || kind == kindDuration):
+		return c.timeText(number, kind)
+	case strings.TrimLeft(formatted, "0") == strings.TrimLeft(stored, "0"):
+		return formatted
+	}
+	if math.Abs(number) >= 1e15 {
+		c.long.add(line)
+		if !strings.ContainsAny(stored, ".eE") { // another program wrote more digits than a float has
+			return stored
+		}
+	}
+	return strconv.FormatFloat(number, 'f', -1, 64)
+}
+
+// timeText writes a number of days as in ISO 8601, to the millisecond.
+func (c *cellReader) timeText(days float64, kind string) string {
+	const dayMs, clock = 24 * 60 * 60 * 1000, "15:04:05.999"
+	ms := int64(math.Round(days * dayMs))
+	if kind == kindDuration {
+		sign := ""
+		if ms < 0 {
+			sign, ms = "-", -ms
+		}
+		return fmt.Sprintf("%s%d:%s", sign, ms/3_600_000, time.UnixMilli(ms).UTC().Format("04:05.999"))
+	}
+	at := time.UnixMilli(c.epoch.UnixMilli() + ms).UTC()
+	if c.epoch.Year() < 1900 && 1 <= days && days < 60 { // spreadsheets count a 29 February 1900
+		at = at.AddDate(0, 0, 1)
+	}
+	switch {
+	case kind == kindTime && 0 <= ms && ms < dayMs:
+		return at.Format(clock)
+	case kind == kindDate && ms%dayMs == 0:
+		return at.Format(time.DateOnly)
+	}
+	return at.Format(time.DateOnly + " " + clock)
+}
