@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -15,11 +16,15 @@ type PostAllOptions struct {
 	Afresh bool
 	// DryRun stops after the checks.
 	DryRun bool
-	// WaitForRoom is how long each batch may wait for room on a full board.
+	// WaitForRoom is how long each batch may wait for room on a full board. Without it, a list
+	// that cannot fit is refused before the first write.
 	WaitForRoom time.Duration
 	// Check runs after the built-in checks, and its error stops PostAll before the first write. It
 	// gets the items that no interrupted run has sent. Some of them may be on the board.
 	Check func(unsent []*boardpb.Item) error
+	// Measured learns how well the list fits, before PostAll refuses one that does not. Its error stops
+	// PostAll too. With WaitForRoom nothing is measured.
+	Measured func(Fit) error
 	// Progress gets the totals after each batch.
 	Progress func(Posted)
 }
@@ -30,12 +35,13 @@ type Posted struct {
 	Existing       int // posted before, and left as they were
 	Different      int // existing items whose value on the board is not the list's
 	FirstDifferent int // the index of the first one that PostAll met, if Different is above 0
+	Restored       int // existing items that had lost their input below feature level 3, and got it back
 }
 
 // PostAll posts a list of any length in batches. Items go in the list's order, except that
 // prerequisites go before the items that need them. A need names an item of the list or of the
-// board. Duplicate keys, cycles and unknown needs are refused before anything is written; the board
-// checks keys, values and permissions batch by batch. The refusal of an item is an *ItemError.
+// board. Duplicate keys, cycles, unknown needs and a list that cannot fit are refused before anything
+// is written; the board checks keys, values and permissions batch by batch. The refusal of an item is an *ItemError.
 //
 // After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
 // list to post the rest: the board skips what it had, even items that were finished and purged since.
@@ -72,6 +78,7 @@ func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAll
 			total.New += int(tally.GetPosted())
 			total.Existing += int(tally.GetExisting())
 			total.Different += int(tally.GetDifferent())
+			total.Restored += int(tally.GetRestored())
 			if opts.Progress != nil {
 				opts.Progress(total)
 			}
@@ -82,13 +89,17 @@ func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAll
 	return total, err
 }
 
-// checkBacklog looks up the needs that are not in the list, and then runs the caller's check.
+// checkBacklog looks up the needs that are not in the list, runs the caller's check, and measures the room.
 // Items that were posted before are exempt, because their prerequisites may have been purged.
-func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) (err error) {
+func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) error {
+	board, _, err := b.Describe(ctx, ReadOptions{})
+	if err != nil {
+		return err
+	}
 	sent := 0
-	if !opts.Afresh {
-		if sent, err = b.backlogOffset(ctx, id); err != nil {
-			return err
+	for _, known := range board.GetBacklogs() {
+		if known.GetId() == id && !opts.Afresh {
+			sent = int(known.GetOffset())
 		}
 	}
 	var unsent []*boardpb.Item
@@ -116,21 +127,17 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 			}
 		}
 	}
-	if opts.Check == nil {
-		return nil
+	if opts.Check != nil {
+		err = opts.Check(unsent)
 	}
-	return opts.Check(unsent)
-}
-
-// backlogOffset returns how many items of a list an earlier run has sent.
-func (b *Board) backlogOffset(ctx context.Context, id string) (int, error) {
-	board, _, err := b.Describe(ctx, ReadOptions{})
-	for _, known := range board.GetBacklogs() {
-		if known.GetId() == id {
-			return int(known.GetOffset()), nil
-		}
+	if err != nil || opts.WaitForRoom > 0 {
+		return err
 	}
-	return 0, err
+	fit, err := b.measure(ctx, board, unsent)
+	if err == nil && opts.Measured != nil {
+		err = opts.Measured(fit)
+	}
+	return cmp.Or(err, fit.refusal(b.name))
 }
 
 func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {

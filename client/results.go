@@ -1,8 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"iter"
+
+	"google.golang.org/protobuf/proto"
 
 	wirepb "raftboard/transport/pb"
 )
@@ -18,9 +21,7 @@ func (b *Board) ResultsPage(ctx context.Context, q *wirepb.ResultsQuery, opts Re
 // error ends the sequence. Queue tells how many items are not done.
 func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) iter.Seq2[*wirepb.ItemResult, error] {
 	return func(yield func(*wirepb.ItemResult, error) bool) {
-		for after := ""; ; {
-			q := &wirepb.ResultsQuery{Pattern: pattern, Limit: 1000, After: after}
-			page, _, err := b.ResultsPage(ctx, q, opts)
+		for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern}, opts) {
 			if err != nil {
 				yield(nil, err)
 				return
@@ -30,9 +31,25 @@ func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) i
 					return
 				}
 			}
-			if after = page.GetNext(); after == "" {
+		}
+	}
+}
+
+// maxResultsPage is the most items that one read returns.
+const maxResultsPage = 1000
+
+// ResultPages yields every page of a query, which can also ask for the items that are not done.
+// An error ends the sequence.
+func (b *Board) ResultPages(ctx context.Context, q *wirepb.ResultsQuery, opts ReadOptions) iter.Seq2[*wirepb.ResultsAnswer, error] {
+	return func(yield func(*wirepb.ResultsAnswer, error) bool) {
+		next := proto.CloneOf(q)
+		next.Limit = cmp.Or(q.Limit, maxResultsPage)
+		for {
+			page, _, err := b.ResultsPage(ctx, next, opts)
+			if !yield(page, err) || err != nil || page.GetNext() == "" {
 				return
 			}
+			next.After = page.GetNext()
 		}
 	}
 }

@@ -62,38 +62,6 @@ type Finished struct {
 	InputGone, ResultGone bool
 }
 
-// Results returns the done items of a pattern in the order of their keys. next works as in List.
-func Results(b *state.Board, pattern string, limit uint32, after string) (items []Finished, next string, r *boardpb.Result) {
-	p, _, r := itemPattern(b, pattern)
-	if r == nil && after != "" {
-		r = checkAfter(state.CheckKey(after))
-	}
-	if r != nil {
-		return nil, "", r
-	}
-	page := newPage(limit, listDefault, listMax)
-	last, scanned := "", 0
-	b.Leases(start(p, after), func(key string, l *boardpb.Lease) bool {
-		if !strings.HasPrefix(key, p.Prefix()) {
-			return false
-		}
-		if l.State == done && p.Match(key) {
-			item := finished(b, l)
-			if !page.fits(len(key) + len(l.ResultRef) + len(item.Input.GetValue()) + len(item.Result.GetValue())) {
-				next = last
-				return false
-			}
-			items = append(items, item)
-		}
-		last = key
-		if scanned++; scanned == scanMost {
-			next = key
-		}
-		return next == ""
-	})
-	return items, next, nil
-}
-
 func finished(b *state.Board, l *boardpb.Lease) Finished {
 	item := Finished{Lease: l, Input: inputOf(b, l), Result: b.EntryByRef(l.ResultRef)}
 	item.InputGone, item.ResultGone = l.Posted && item.Input == nil, l.ResultRef != "" && item.Result == nil

@@ -2,6 +2,7 @@ package jsonform
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftboard/client"
@@ -45,6 +46,19 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	return o
 }
 
+// ItemWithStatus is an item that may not be done. Only a done one has a result and times.
+func ItemWithStatus(item *wirepb.ItemResult) Object {
+	o := ItemResult(item)
+	if item.Status != boardpb.ItemStatus_ITEM_STATUS_DONE {
+		o = slices.DeleteFunc(o, func(f Field) bool { return f.Name == "done_at" || f.Name == "work_ms" })
+	}
+	o.Add("status", item.Status.Word())
+	o.AddSet("reason", item.Reason)
+	o.AddSet("blocked_by", item.BlockedBy)
+	o.Add("posted_pos", item.PostedPos)
+	return o
+}
+
 // Purged counts what a purge removed.
 func Purged(total client.Purged, dryRun bool) Object {
 	return Obj("dry_run", dryRun, "purged", total.Items, "purged_results", total.Results, "purged_bytes", total.Bytes, "needed", total.Needed)
@@ -52,5 +66,35 @@ func Purged(total client.Purged, dryRun bool) Object {
 
 // Posted counts what became of the rows of a backlog.
 func Posted(rows int, posted client.Posted) Object {
-	return Obj("rows", rows, "posted", posted.New, "existing", posted.Existing, "different", posted.Different)
+	o := Obj("rows", rows, "posted", posted.New, "existing", posted.Existing, "different", posted.Different)
+	o.AddSet("restored", uint64(posted.Restored))
+	return o
+}
+
+// Removed has the members that say how many items of a pattern were removed. They are absent if none were.
+func Removed(r *wirepb.RemovedCount) Object {
+	if RemovedText(r) == "" {
+		return nil
+	}
+	o := Obj("removed", r.AtLeast)
+	if r.AtMost > r.AtLeast {
+		o.Add("removed_at_most", r.AtMost)
+	}
+	o.AddSet("removed_incomplete", r.Incomplete)
+	return o
+}
+
+// RemovedText is that count in words, or "".
+func RemovedText(r *wirepb.RemovedCount) string {
+	switch {
+	case r.GetAtMost() == 0 && !r.GetIncomplete():
+		return ""
+	case r.Incomplete && r.AtLeast == 0:
+		return "an unknown number"
+	case r.Incomplete:
+		return fmt.Sprintf("at least %d", r.AtLeast)
+	case r.AtMost > r.AtLeast:
+		return fmt.Sprintf("between %d and %d", r.AtLeast, r.AtMost)
+	}
+	return fmt.Sprint(r.AtLeast)
 }

@@ -30,11 +30,12 @@ func readQueue(b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answe
 }
 
 func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	items, next, refused := board.Results(b, q.Pattern, q.Limit, q.After)
+	items, next, refused := board.SelectResults(b, board.ResultsQuery{Pattern: q.Pattern, After: q.After, Limit: q.Limit, Unfinished: q.Unfinished, Keys: q.Keys})
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.ResultsAnswer{Next: next}
+	out := &wirepb.ResultsAnswer{Next: next, Detailed: true, Removed: &wirepb.RemovedCount{}}
+	out.Removed.AtLeast, out.Removed.AtMost, out.Removed.Incomplete = board.RemovedOf(b, q.Pattern)
 	for _, item := range items {
 		l := item.Lease
 		if item.Result != nil && item.Result.Key != l.Key {
@@ -42,11 +43,20 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 				return refused
 			}
 		}
-		out.Items = append(out.Items, &wirepb.ItemResult{
+		row := &wirepb.ItemResult{
 			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
-			Result: item.Result.GetValue(), ResultRef: l.ResultRef, ResultGone: item.ResultGone,
-			Worker: l.Owner, Attempts: l.Attempts, DoneWallMs: l.EndedWallMs, WorkMs: l.EndedTMs - l.AcquiredTMs,
-		})
+			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
+			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation,
+		}
+		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
+			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs
+		} else {
+			row.BlockedBy = board.BlockedBy(b, l)
+			if row.Worker == "" && len(l.Previous) > 0 {
+				row.Worker = l.Previous[0].Owner
+			}
+		}
+		out.Items = append(out.Items, row)
 	}
 	answer.Answer = &wirepb.ReadResponse_Results{Results: out}
 	return nil

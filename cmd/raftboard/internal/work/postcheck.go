@@ -3,11 +3,12 @@ package work
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"strings"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -21,8 +22,7 @@ type backlogCheck struct {
 	board    *client.Board
 	schema   *state.Schema
 	settings *boardpb.BoardSettings
-	used     uint64 // bytes
-	author   string
+	level3   bool // the cluster is at feature level 3 or above
 }
 
 func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogCheck, error) {
@@ -35,17 +35,28 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 	if bad != nil {
 		return nil, &exitcode.Refused{Result: bad}
 	}
-	author, err := a.remote.Me(ctx)
-	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, used: answer.GetHead().GetLiveBytes(), author: author}, err
+	room := answer.GetRoom()
+	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil}, nil
 }
 
-func (c *backlogCheck) items(items []*boardpb.Item) error {
-	for i, item := range items {
+// items also completes the needs that are ids with a slash, which the file's reader took for whole keys.
+func (c *backlogCheck) items(file *backlogfile.File) error {
+	for i, item := range file.Items {
 		if err := c.item(item); err != nil {
 			return &client.ItemError{Index: i, Err: err}
 		}
+		for j, need := range item.Needs {
+			if file.KeyOfID != nil && !c.isLeased(need) && c.isLeased(file.KeyOfID(need)) {
+				item.Needs[j] = file.KeyOfID(need)
+			}
+		}
 	}
 	return nil
+}
+
+func (c *backlogCheck) isLeased(key string) bool {
+	space := c.schema.Find(key)
+	return space != nil && space.Mode == boardpb.Mode_MODE_LEASED
 }
 
 func (c *backlogCheck) item(item *boardpb.Item) error {
@@ -64,73 +75,98 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 	return nil
 }
 
-// room refuses a backlog that cannot fit, and warns of one that leaves little room for results.
-func (c *backlogCheck) room(ctx context.Context, items []*boardpb.Item) error {
-	limit, need, growth := c.settings.MaxBoardBytes, uint64(0), uint64(0)
+// patternOf returns a pattern that matches all the items, and as little else as is easy to say.
+func patternOf(items []*boardpb.Item) string {
+	prefix := items[0].Key[:strings.LastIndexByte(items[0].Key, '/')+1]
 	for _, item := range items {
-		need += c.bytesOf(item)
-		growth += c.growthOf(item)
+		for !strings.HasPrefix(item.Key, prefix) {
+			prefix = prefix[:strings.LastIndexByte(prefix[:len(prefix)-1], '/')+1]
+		}
 	}
-	comfortable := limit / 5 * 4
-	if c.used+need+growth <= comfortable {
+	for _, item := range items {
+		if strings.Contains(item.Key[len(prefix):], "/") {
+			return prefix + "**"
+		}
+	}
+	return prefix + "*"
+}
+
+// explain says what would surprise somebody who goes on to work on the items and to read their results.
+func (c *backlogCheck) explain(items []*boardpb.Item) {
+	if len(items) == 0 {
+		return
+	}
+	pattern := patternOf(items)
+	if strings.Count(pattern, "/") > 1 || strings.HasSuffix(pattern, "**") {
+		c.a.console.Warn("note: the keys are nested, and * matches one level only; give work and results the pattern '%s'", pattern)
+	}
+	if space := c.schema.Find(items[0].Key); space.KeepDoneMs > 0 || space.KeepDone > 0 && len(items) > int(space.KeepDone) {
+		c.a.console.Warn("note: the namespace %s deletes older done items, whether or not their results were read; %s", space.Pattern, c.followAdvice(items))
+	}
+}
+
+func (c *backlogCheck) followAdvice(items []*boardpb.Item) string {
+	return fmt.Sprintf("to get each result as it finishes, run raftboard results -b %s '%s' --follow -o jsonl", c.board.Name(), patternOf(items))
+}
+
+// room refuses a backlog that cannot fit, and warns of one that leaves little room for results.
+func (c *backlogCheck) room(fit client.Fit, items []*boardpb.Item) error {
+	if fit.Items == 0 {
 		return nil
 	}
-	// Items that exist need no room, and a full board drops old versions. Only the current versions
-	// are sure to stay, so a refusal must rest on those.
-	byKey := make(map[string]*boardpb.Item, len(items))
+	// A done item has one more version and the earlier states of its lease, unless its namespace removes it.
+	growth := uint64(0)
 	for _, item := range items {
-		byKey[item.Key] = item
-	}
-	stays := uint64(0)
-	for after := ""; ; {
-		page, _, err := c.board.List(ctx, "**", cli.ListPage, after, c.a.remote.Reading())
-		if errors.Is(err, client.ErrForbidden) {
-			break // with a token for some keys only, the backlog is compared with an empty board
-		}
-		if err != nil {
-			return err
-		}
-		for _, listed := range page.GetItems() {
-			stays += state.EntryBytes(&boardpb.Entry{Key: listed.Key, Author: listed.Author}) + listed.Bytes
-			if space := c.schema.Find(listed.Key); space != nil && space.Mode == boardpb.Mode_MODE_LEASED {
-				stays += state.LeaseBytes
-			}
-			if item := byKey[listed.Key]; item != nil {
-				need -= c.bytesOf(item)
-			}
-		}
-		if after = page.GetNext(); after == "" {
-			break
+		if space := c.schema.Find(item.Key); space.KeepDone == 0 && space.KeepDoneMs == 0 {
+			growth += 400 + uint64(len(item.Key))
 		}
 	}
-	advice := "raftboard purge -b " + c.board.Name() + " PATTERN --state done removes finished items; with keep_done and running workers, --wait 10m posts as room appears"
-	if wanted := c.used + need + growth; wanted < state.MaxBoardBytes && limit < state.MaxBoardBytes {
-		advice = fmt.Sprintf("raftboard board settings -b %s max_board_bytes=%d raises the limit; %s", c.board.Name(), min(2*wanted, state.MaxBoardBytes), advice)
-	}
-	sizes := fmt.Sprintf("the new items take %s, and the board holds %s of at most %s", render.Bytes(need), render.Bytes(c.used), render.Bytes(limit))
-	switch {
-	case need == 0:
-	case stays+need > limit:
-		return cli.Refusal(boardpb.Code_CODE_LIMIT_BOARD_BYTES, "the backlog does not fit, so nothing was posted: "+sizes, advice)
-	case c.used+need+growth > comfortable:
-		if growth > 0 {
-			sizes += fmt.Sprintf("; finishing the items adds about %s plus their results", render.Bytes(growth))
+	wanted := fit.BoardBytes + fit.Bytes + growth
+	var sizes, advice string
+	switch most := c.mostBoardBytes(); {
+	case fit.OverBudget, !fit.OverBoard && fit.MemoryLeft != nil && fit.Memory+growth > *fit.MemoryLeft/5*4:
+		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left", render.Bytes(fit.Memory), render.Bytes(*fit.MemoryLeft))
+		advice = "raftboard status shows the budget and the boards that use it; raftboard node settings memory_budget=SIZE raises it if the nodes have the memory; "
+	case fit.OverBoard, wanted > fit.BoardLimit/5*4:
+		sizes = fmt.Sprintf("the new items take %s, and the board holds %s of at most %s", render.Bytes(fit.Bytes), render.Bytes(fit.BoardBytes), render.Bytes(fit.BoardLimit))
+		if wanted < most && fit.BoardLimit < most {
+			advice = fmt.Sprintf("raftboard board settings -b %s max_board_bytes=%d raises the limit; ", c.board.Name(), min(2*wanted, most))
 		}
-		c.a.console.Warn("warning: the board may fill up, and a full board drops the inputs of done items: %s\nhint: %s", sizes, advice)
+	default:
+		return nil
 	}
+	advice += "raftboard purge -b " + c.board.Name() + " PATTERN --state done removes finished items with their results; " +
+		"with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(items)
+	if fit.OverBoard || fit.OverBudget {
+		refusal := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "the backlog does not fit, so nothing was posted: " + sizes, Hint: advice}
+		if fit.OverBudget {
+			refusal.Field = "memory_budget"
+		}
+		return &exitcode.Refused{Result: refusal}
+	}
+	if growth > 0 {
+		sizes += fmt.Sprintf("; finishing the items adds about %s plus their results", render.Bytes(growth))
+	}
+	outcome := "a full board drops the inputs of items"
+	if c.level3 {
+		outcome = "a full board refuses new work"
+	}
+	c.a.console.Warn("warning: the board may fill up, and %s: %s\nhint: %s", outcome, sizes, advice)
 	return nil
 }
 
-// bytesOf is what an item counts for against the board's limit.
-func (c *backlogCheck) bytesOf(item *boardpb.Item) uint64 {
-	return state.EntryBytes(&boardpb.Entry{Key: item.Key, Value: item.Value, Author: c.author}) + state.LeaseBytes + state.NeedsBytes(item.Needs)
+func (c *backlogCheck) mostBoardBytes() uint64 {
+	if c.level3 {
+		return 1 << 40
+	}
+	return state.MaxBoardBytes
 }
 
-// growthOf estimates what an item adds once it is done, besides its result: one more version and
-// the earlier states of its lease. A namespace that removes done items does not grow.
-func (c *backlogCheck) growthOf(item *boardpb.Item) uint64 {
-	if space := c.schema.Find(item.Key); space.KeepDone > 0 || space.KeepDoneMs > 0 {
-		return 0
+// differentHint says how to post a row whose key is taken by another value.
+func (c *backlogCheck) differentHint(key string) string {
+	again := "run the command again"
+	if !c.level3 { // such a board counts the row as posted, and would skip it
+		again += " with --afresh, which also repeats the rows that were finished and removed"
 	}
-	return 400 + uint64(len(item.Key))
+	return fmt.Sprintf("give those rows other keys; or once an old item is done, delete it and its result with raftboard purge -b %s %s --state done, and %s", c.board.Name(), key, again)
 }

@@ -79,7 +79,18 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 	for _, item := range file.Items {
 		order.applyTo(item)
 	}
-	posted, err := a.postBacklog(ctx, file.Items, f.post)
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	check, err := a.newBacklogCheck(ctx, b)
+	if err != nil {
+		return err
+	}
+	posted, err := a.postBacklog(ctx, check, file, f.post)
+	if posted.Restored > 0 {
+		a.console.Warn("note: %s on the board had lost the input, and got it back", cli.CountOf(posted.Restored, "item"))
+	}
 	different := ""
 	if i := posted.FirstDifferent; posted.Different > 0 {
 		different = fmt.Sprintf("%s: %s is on the board with another value, so the row was NOT posted (%s in all)",
@@ -114,8 +125,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 	if err := a.console.Out.Print(view); err != nil || different == "" {
 		return err
 	}
-	return &exitcode.Error{Status: exitcode.State, Msg: different,
-		Hint: "give those rows other keys, or purge the old items once they are done and run the command again"}
+	return &exitcode.Error{Status: exitcode.State, Msg: different, Hint: check.differentHint(file.Items[posted.FirstDifferent].Key)}
 }
 
 func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
@@ -155,26 +165,19 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 }
 
 // postBacklog checks the items against the board's settings and posts them.
-func (a *app) postBacklog(ctx context.Context, items []*boardpb.Item, opts client.PostAllOptions) (client.Posted, error) {
-	b, err := a.remote.Board(ctx)
-	if err != nil {
+func (a *app) postBacklog(ctx context.Context, check *backlogCheck, file *backlogfile.File, opts client.PostAllOptions) (client.Posted, error) {
+	if err := check.items(file); err != nil {
 		return client.Posted{}, err
 	}
-	check, err := a.newBacklogCheck(ctx, b)
-	if err == nil {
-		err = check.items(items)
-	}
-	if err != nil {
-		return client.Posted{}, err
-	}
-	opts.Check = func(unsent []*boardpb.Item) error {
+	items, unsent := file.Items, file.Items
+	opts.Measured = func(fit client.Fit) error { return check.room(fit, unsent) }
+	opts.Check = func(rest []*boardpb.Item) error {
+		unsent = rest
 		if sent := len(items) - len(unsent); sent > 0 {
 			a.console.Warn("an earlier run posted %s of this list; --afresh posts those again that were purged since", cli.CountOf(sent, "row"))
 		}
-		if opts.WaitForRoom > 0 {
-			return nil
-		}
-		return check.room(ctx, unsent)
+		check.explain(items)
+		return nil
 	}
 	progress, began := a.newProgressLine(), time.Now()
 	defer a.console.ShowProgress("")
@@ -182,12 +185,15 @@ func (a *app) postBacklog(ctx context.Context, items []*boardpb.Item, opts clien
 		sent := p.New + p.Existing
 		progress.update("posting: %d of %d rows, %.0f a second", sent, len(items), float64(sent)/time.Since(began).Seconds())
 	}
-	return b.PostAll(ctx, items, opts)
+	return check.board.PostAll(ctx, items, opts)
 }
 
 // printBacklog shows the items of a dry run.
 func (a *app) printBacklog(file *backlogfile.File) error {
 	out := a.newRowStream("LINE", "KEY", "PRIORITY", "NEEDS", "VALUE")
+	if err := out.begin(render.Obj("dry_run", true, "rows", len(file.Items)), "items"); err != nil {
+		return err
+	}
 	for i, item := range file.Items {
 		priority := uint64(5)
 		if item.Priority != nil {
@@ -199,7 +205,7 @@ func (a *app) printBacklog(file *backlogfile.File) error {
 			return err
 		}
 	}
-	if err := out.end(render.Obj("dry_run", true, "rows", len(file.Items)), "items"); err != nil {
+	if err := out.end(); err != nil {
 		return err
 	}
 	a.console.Warn("dry run: the checks passed, and nothing was posted")

@@ -1,31 +1,92 @@
 package work
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
+// The values of --order.
+const (
+	orderByKey     = "key"
+	orderByPosting = "posted"
+)
+
+type resultFlags struct {
+	order                  string
+	all, inputColumns, bom bool
+	follow, untilEmpty     bool
+	count                  uint
+}
+
+func (f resultFlags) check(form render.Form) error {
+	switch {
+	case f.order != orderByKey && f.order != orderByPosting:
+		return exitcode.Usagef("--order posted", "--order %q is neither key nor posted", f.order)
+	case (f.bom || f.inputColumns) && form != render.FormCSV:
+		return exitcode.Usagef("add -o csv", "--bom and --input-columns are for CSV")
+	case (f.untilEmpty || f.count > 0) && !f.follow:
+		return exitcode.Usagef("add --follow", "--until-empty and --count say when --follow ends")
+	case f.follow && (f.all || f.inputColumns || f.order != orderByKey):
+		return exitcode.Usagef("leave out --follow, and export once the work is done",
+			"--follow prints each item as it finishes, so it cannot take --all, --order or --input-columns")
+	}
+	return nil
+}
+
 func (a *app) resultsCommand() *cobra.Command {
+	var f resultFlags
 	c := cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the done items with their inputs and results",
-		Long: "Items come in the order of their keys. Standard error says how many matching items are not done.\n" +
+		Long: "Standard error says how many matching items are not done, and how many purge or keep_done have removed.\n" +
 			"This command also takes -o csv. The fields of the results are then columns, and text that a spreadsheet would run\n" +
-			"as a formula gets an apostrophe in front. -o jsonl leaves every value as it is.",
-		Examples: [2]string{`raftboard results 'claims/*' -o csv > results.csv`, `raftboard results 'claims/*' -o jsonl | jq -r '"\(.result)  \(.input)"'`},
-		Args:     cobra.ExactArgs(1),
-		Run:      a.remote.OnBoard(a.results)})
+			"as a formula gets an apostrophe in front. -o jsonl leaves every value as it is.\n" +
+			"With --follow, an item that is removed before it could be read is printed as gone, and the exit code is 1.",
+		Examples: [2]string{`raftboard results 'claims/*' -o csv --all --order posted --input-columns --bom > results.csv`,
+			`raftboard results 'claims/*' --follow -o jsonl | jq -r '"\(.result)  \(.input)"'`},
+		Args: cobra.ExactArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			if err := f.check(a.console.Out.Form); err != nil {
+				return err
+			}
+			b, err := a.remote.Board(ctx)
+			if err != nil {
+				return err
+			}
+			if f.follow {
+				return a.followResults(ctx, b, cli.AsPattern(args[0]), f)
+			}
+			return a.results(ctx, b, cli.AsPattern(args[0]), f)
+		}})
+	fs := c.Flags()
+	fs.StringVar(&f.order, "order", orderByKey, "key, or posted for the order in which the items were posted")
+	fs.BoolVar(&f.all, "all", false, "also print the items that are not done, with their status and the reason")
+	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
+	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
+	fs.BoolVar(&f.follow, "follow", false, "go on, and print each item as it finishes")
+	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, end once no matching item can still finish")
+	fs.UintVar(&f.count, "count", 0, "with --follow, end after this many items")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }
 
-func (a *app) results(ctx context.Context, b *client.Board, args []string) error {
-	pattern := cli.AsPattern(args[0])
+// resultTotals counts what a listing met.
+type resultTotals struct {
+	done, incomplete int
+	removed          *wirepb.RemovedCount
+}
+
+func (a *app) results(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
 	// The counts come first. Otherwise an item that is completed behind the page being read would
 	// be neither printed nor counted.
 	queue, read, err := b.Queue(ctx, pattern, a.remote.Reading())
@@ -33,49 +94,147 @@ func (a *app) results(ctx context.Context, b *client.Board, args []string) error
 		return cli.Refused(err)
 	}
 	notDone, statuses := jsonform.Unfinished(queue.GetCounts())
-	rows := a.newRowStream("KEY", "+WORKER", "+ATTEMPTS", "+DONE", "+TOOK", "INPUT", "RESULT")
-	add := func(item *wirepb.ItemResult) error { return addResult(rows, item) }
-	end := func() error { return rows.end(render.Obj("not_done", notDone), "results") }
-	if a.console.Out.Form == render.FormCSV {
-		sheet := &resultSheet{out: a.console.Out, position: map[string]int{}}
-		add, end = sheet.add, sheet.print
+	rows, spool := a.newResultRows(f), &resultSpool{memory: spoolMemory}
+	defer spool.close()
+	take := spool.add
+	if f.order == orderByKey && !rows.isDocument() && a.console.Out.Form != render.FormCSV {
+		take = rows.print
 	}
-	done, incomplete := 0, 0
-	for item, err := range b.Results(ctx, pattern, a.remote.Reading()) {
-		if err != nil {
-			return cli.Refused(err)
-		}
-		if done++; item.InputGone || item.ResultGone {
-			incomplete++
-		}
-		if err := add(item); err != nil {
-			return err
-		}
+	totals, err := a.readResults(ctx, b, pattern, f, take)
+	if err != nil {
+		return err
 	}
-	if err := end(); err != nil {
+	if f.order == orderByPosting {
+		spool.sortByPosting()
+	}
+	summary := append(jsonform.Obj("not_done", notDone), jsonform.Removed(totals.removed)...)
+	if err := a.printSpooled(spool, rows, render.From(summary)); err != nil {
 		return err
 	}
 	defer a.console.SayRev(read.Rev)
-	if incomplete > 0 {
-		a.console.Warn("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(incomplete, "item"))
+	if totals.incomplete > 0 {
+		a.console.Warn("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.incomplete, "item"))
 	}
-	switch {
+	switch removed := a.warnRemoved(totals.removed); {
 	case notDone > 0:
-		a.console.Warn("%d done, %d not done (%s)", done, notDone, statuses)
-	case done == 0:
-		a.console.Warn("no item matches %s", pattern)
+		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
+	case totals.done == 0 && !removed:
+		a.console.Warn("no item matches %s%s", pattern, a.nestedAdvice(ctx, b, pattern))
+		return nil
+	}
+	if advice := a.nestedAdvice(ctx, b, pattern); advice != "" {
+		a.console.Warn("note: %s matches one level of keys%s", pattern, advice)
 	}
 	return nil
 }
 
-func addResult(rows *rowStream, item *wirepb.ItemResult) error {
-	o := render.From(jsonform.ItemResult(item))
+// nestedAdvice names the pattern for the items that lie deeper than a pattern such as claims/* reaches.
+func (a *app) nestedAdvice(ctx context.Context, b *client.Board, pattern string) string {
+	if !strings.HasSuffix(pattern, "/*") {
+		return ""
+	}
+	queue, _, err := b.Queue(ctx, pattern+"/**", a.remote.Reading())
+	if notDone, _ := jsonform.Unfinished(queue.GetCounts()); err != nil || notDone+queue.GetCounts().GetDone() == 0 {
+		return "" // the board or the credential has no such keys
+	}
+	return "; there are items with nested keys, which '" + pattern + "*' matches too"
+}
+
+func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, take func(*wirepb.ItemResult) error) (totals resultTotals, err error) {
+	for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: f.all}, a.remote.Reading()) {
+		if err != nil {
+			return totals, cli.Refused(err)
+		}
+		if f.order == orderByPosting && !page.GetDetailed() {
+			return totals, cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "the node is too old to tell the order of posting", "upgrade the cluster, or leave out --order")
+		}
+		totals.removed = page.GetRemoved() // the last page also counts what was removed during the listing
+		for _, item := range page.GetItems() {
+			if isDone(item) {
+				totals.done++
+			}
+			if item.InputGone || item.ResultGone {
+				totals.incomplete++
+			}
+			if err := take(item); err != nil {
+				return totals, err
+			}
+		}
+	}
+	return totals, nil
+}
+
+func (a *app) printSpooled(spool *resultSpool, rows resultRows, summary render.Object) error {
+	out := a.console.Out
+	direct, buffered := out.Out, bufio.NewWriterSize(out.Out, 64<<10)
+	out.Out = buffered
+	defer func() { out.Out = direct }()
+	var err error
+	if out.Form == render.FormCSV {
+		sheet := newResultSheet(out, rows.flags)
+		if err = spool.each(sheet.learn); err == nil {
+			err = cmp.Or(sheet.printHeader(), spool.each(sheet.print))
+		}
+	} else {
+		err = cmp.Or(rows.begin(summary, "results"), spool.each(rows.print), rows.end())
+	}
+	return cmp.Or(err, buffered.Flush())
+}
+
+// warnRemoved says how many matching items the output lacks, and reports whether there are any.
+func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
+	count := jsonform.RemovedText(removed)
+	if count != "" {
+		a.console.Warn("warning: purge or keep_done removed %s of the matching items, so their results are not in this output", count)
+	}
+	return count != ""
+}
+
+// isDone is also true of the items of an older node, which lists done ones only and names no status.
+func isDone(item *wirepb.ItemResult) bool {
+	return item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE || item.Status == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
+}
+
+// reasonOf says why an item is not done.
+func reasonOf(item *wirepb.ItemResult) string {
+	if item.Reason == "" && len(item.BlockedBy) > 0 {
+		return "needs " + strings.Join(item.BlockedBy, ", ")
+	}
+	return item.Reason
+}
+
+// resultRows prints results in every form but CSV.
+type resultRows struct {
+	*rowStream
+	flags resultFlags
+}
+
+func (a *app) newResultRows(f resultFlags) resultRows {
+	columns := []string{"KEY", "+WORKER", "+ATTEMPTS", "+DONE", "+TOOK", "INPUT", "RESULT"}
+	if f.all {
+		columns = append(columns, "STATUS", "REASON")
+	}
+	return resultRows{a.newRowStream(columns...), f}
+}
+
+func (r resultRows) print(item *wirepb.ItemResult) error {
+	o := jsonform.ItemResult(item)
+	if r.flags.all {
+		o = jsonform.ItemWithStatus(item)
+	}
+	if r.out.Machine() {
+		return r.add(render.From(o), item.Key)
+	}
 	cell := func(value render.Raw, gone bool) string {
 		if gone {
 			return "(gone)"
 		}
 		return value.Text()
 	}
-	return rows.add(o, item.Key, item.Key, item.Worker, cli.Num(uint64(item.Attempts)), render.Time(item.DoneWallMs), render.Duration(item.WorkMs),
-		cell(item.Input, item.InputGone), cell(item.Result, item.ResultGone))
+	cells := []string{item.Key, item.Worker, cli.Num(uint64(item.Attempts)), render.Time(item.DoneWallMs), render.Duration(item.WorkMs),
+		cell(item.Input, item.InputGone), cell(item.Result, item.ResultGone)}
+	if r.flags.all {
+		cells = append(cells, item.Status.Word(), reasonOf(item))
+	}
+	return r.add(nil, item.Key, cells...)
 }

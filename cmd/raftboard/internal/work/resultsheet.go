@@ -2,8 +2,10 @@ package work
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -13,87 +15,133 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxResultFields bounds the width of the CSV. If every result had fields of its own, the output
+// maxSheetFields bounds the width of the CSV. If every value had fields of its own, the output
 // would grow with the square of the rows.
-const maxResultFields = 1000
+const maxSheetFields = 1000
 
-// resultSheet prints results as CSV. It keeps them until the end, because the header is the union
-// of their fields.
-type resultSheet struct {
-	out      *render.Printer
-	items    []*wirepb.ItemResult
+// valueColumns are the columns of the inputs, or of the results.
+type valueColumns struct {
+	name     string   // "input" or "result"
+	spread   bool     // each field of an object gets a column
 	fields   []string // in the order of their first appearance
 	position map[string]int
-	hasPlain bool // some result is not an object
+	hasPlain bool // some value is not an object
 }
 
-func (s *resultSheet) add(item *wirepb.ItemResult) error {
-	s.items = append(s.items, item)
-	isObject, err := eachField(item.Result, func(name string, _ render.Raw) {
-		if _, known := s.position[name]; !known {
-			s.position[name] = len(s.fields)
-			s.fields = append(s.fields, name)
+func (c *valueColumns) learn(key string, value []byte) error {
+	if !c.spread {
+		return nil
+	}
+	isObject, err := eachField(value, func(name string, _ render.Raw) {
+		if _, known := c.position[name]; !known {
+			c.position[name] = len(c.fields)
+			c.fields = append(c.fields, name)
 		}
 	})
-	s.hasPlain = s.hasPlain || !isObject && len(item.Result) > 0
-	if len(s.fields) > maxResultFields {
-		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the results up to %s have more than %d different fields, which is too many for CSV",
-			item.Key, maxResultFields), "use -o jsonl")
+	c.hasPlain = c.hasPlain || !isObject && len(value) > 0
+	if len(c.fields) > maxSheetFields {
+		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the %ss up to %s have more than %d different fields, which is too many for CSV",
+			c.name, key, maxSheetFields), "use -o jsonl")
 	}
 	return err
 }
 
-func (s *resultSheet) print() error {
-	before, after := []string{"key", "input"}, []string{"worker", "attempts", "done_at", "work_ms", "gone"}
-	if s.hasPlain || len(s.fields) == 0 {
-		before = append(before, "result")
-	}
-	if !s.out.NoHeaders {
-		if err := s.out.CSVRow(slices.Concat(before, s.fieldHeaders(slices.Concat(before, after)), after)); err != nil {
-			return err
-		}
-	}
-	for _, item := range s.items {
-		row := make([]string, len(before)+len(s.fields))
-		row[0], row[1] = render.CSVText(item.Key), render.CSVValue(item.Input)
-		isObject, err := eachField(item.Result, func(name string, value render.Raw) { row[len(before)+s.position[name]] = render.CSVValue(value) })
-		if err != nil {
-			return err
-		}
-		if !isObject && s.hasPlain {
-			row[2] = render.CSVValue(item.Result)
-		}
-		var gone []string
-		if item.InputGone {
-			gone = append(gone, "input")
-		}
-		if item.ResultGone {
-			gone = append(gone, "result")
-		}
-		row = append(row, render.CSVText(item.Worker), fmt.Sprint(item.Attempts), render.Time(item.DoneWallMs), fmt.Sprint(item.WorkMs), strings.Join(gone, " "))
-		if err := s.out.CSVRow(row); err != nil {
-			return err
-		}
+// whole is the header of the column that takes whole values, if there is one.
+func (c *valueColumns) whole() []string {
+	if c.hasPlain || len(c.fields) == 0 {
+		return []string{c.name}
 	}
 	return nil
 }
 
-// fieldHeaders puts "result." in front of a name that is empty or taken. Letter case does not
-// tell names apart, because spreadsheets and databases ignore it.
-func (s *resultSheet) fieldHeaders(fixed []string) (headers []string) {
-	taken := map[string]bool{"": true}
-	for _, name := range fixed {
-		taken[name] = true
-	}
-	for _, field := range s.fields {
+// fieldHeaders puts "input." or "result." in front of a name that is empty or taken. Letter case
+// does not tell names apart, because spreadsheets and databases ignore it.
+func (c *valueColumns) fieldHeaders(taken map[string]bool) (headers []string) {
+	for _, field := range c.fields {
 		name := field
-		for taken[strings.ToLower(render.CSVText(name))] || name != field && slices.Contains(s.fields, name) {
-			name = "result." + name
+		for taken[strings.ToLower(render.CSVText(name))] || name != field && slices.Contains(c.fields, name) {
+			name = c.name + "." + name
 		}
 		header := render.CSVText(name)
 		taken[strings.ToLower(header)], headers = true, append(headers, header)
 	}
 	return headers
+}
+
+func (c *valueColumns) cells(value []byte) ([]string, error) {
+	if !c.spread {
+		return []string{render.CSVValue(value)}, nil
+	}
+	first := len(c.whole())
+	cells := make([]string, first+len(c.fields))
+	isObject, err := eachField(value, func(name string, field render.Raw) { cells[first+c.position[name]] = render.CSVValue(field) })
+	if !isObject && c.hasPlain {
+		cells[0] = render.CSVValue(value)
+	}
+	return cells, err
+}
+
+// resultSheet prints results as CSV. Its header is the union of their fields, so it must learn
+// every item before it prints one.
+type resultSheet struct {
+	out             *render.Printer
+	flags           resultFlags
+	inputs, results valueColumns
+}
+
+func newResultSheet(out *render.Printer, f resultFlags) *resultSheet {
+	return &resultSheet{out: out, flags: f,
+		inputs:  valueColumns{name: "input", spread: f.inputColumns, position: map[string]int{}},
+		results: valueColumns{name: "result", spread: !f.follow, position: map[string]int{}}}
+}
+
+func (s *resultSheet) learn(item *wirepb.ItemResult) error {
+	return cmp.Or(s.inputs.learn(item.Key, item.Input), s.results.learn(item.Key, item.Result))
+}
+
+func (s *resultSheet) printHeader() error {
+	if s.flags.bom {
+		if _, err := io.WriteString(s.out.Out, "\ufeff"); err != nil {
+			return err
+		}
+	}
+	if s.out.NoHeaders {
+		return nil
+	}
+	last := []string{"worker", "attempts", "done_at", "work_ms", "gone"}
+	if s.flags.all {
+		last = append([]string{"status", "reason"}, last...)
+	}
+	taken := map[string]bool{"": true, "key": true}
+	for _, name := range slices.Concat(s.inputs.whole(), s.results.whole(), last) {
+		taken[name] = true
+	}
+	inputs := s.inputs.fieldHeaders(taken)
+	return s.out.CSVRow(slices.Concat([]string{"key"}, s.inputs.whole(), inputs, s.results.whole(), s.results.fieldHeaders(taken), last))
+}
+
+func (s *resultSheet) print(item *wirepb.ItemResult) error {
+	inputs, err := s.inputs.cells(item.Input)
+	results, resultErr := s.results.cells(item.Result)
+	if err := cmp.Or(err, resultErr); err != nil {
+		return err
+	}
+	row := slices.Concat([]string{render.CSVText(item.Key)}, inputs, results)
+	if s.flags.all {
+		row = append(row, item.Status.Word(), render.CSVText(reasonOf(item)))
+	}
+	var gone []string
+	if item.InputGone {
+		gone = append(gone, "input")
+	}
+	if item.ResultGone {
+		gone = append(gone, "result")
+	}
+	took := ""
+	if isDone(item) {
+		took = fmt.Sprint(item.WorkMs)
+	}
+	return s.out.CSVRow(append(row, render.CSVText(item.Worker), fmt.Sprint(item.Attempts), render.Time(item.DoneWallMs), took, strings.Join(gone, " ")))
 }
 
 // eachField visits the members of a JSON object in their order. It ignores any other value.

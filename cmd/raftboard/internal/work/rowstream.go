@@ -1,13 +1,22 @@
 package work
 
-import "raftboard/cmd/raftboard/render"
+import (
+	"bytes"
+	"slices"
 
-// rowStream prints a long list as it arrives. Only -o json and -o yaml, which are one document,
-// keep the whole list in memory.
+	"raftboard/cmd/raftboard/render"
+)
+
+// rowStream prints a long list row by row. Only -o yaml keeps the whole list in memory.
 type rowStream struct {
-	out     *render.Printer
-	table   render.Table
+	out   *render.Printer
+	table render.Table
+	live  bool // the list has no end, so each row is printed at once and by itself
+
+	summary render.Object
+	member  string
 	objects []render.Object
+	rows    int
 }
 
 func (a *app) newRowStream(columns ...string) *rowStream {
@@ -15,19 +24,42 @@ func (a *app) newRowStream(columns ...string) *rowStream {
 }
 
 func (s *rowStream) isDocument() bool {
-	return s.out.Form == render.FormJSON || s.out.Form == render.FormYAML
+	return !s.live && (s.out.Form == render.FormJSON || s.out.Form == render.FormYAML)
+}
+
+// begin must precede the rows of a document, which is the summary with the list as one more member.
+func (s *rowStream) begin(summary render.Object, member string) error {
+	if s.summary, s.member = summary, member; s.out.Form != render.FormJSON {
+		return nil
+	}
+	return s.write(bytes.TrimSuffix(render.AppendJSON(nil, s.document(), false), []byte("]}")))
+}
+
+func (s *rowStream) document() render.Object {
+	return append(slices.Clip(s.summary), render.Field{Name: s.member, Value: s.objects})
+}
+
+func (s *rowStream) write(text []byte) error {
+	_, err := render.Document(s.out.Out, s.out.Terminal).Write(text)
+	return err
 }
 
 func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 	const alignedRows = 1000 // a table's columns are measured over this many rows at a time
-	switch {
+	switch s.rows++; {
+	case s.isDocument() && s.out.Form == render.FormJSON:
+		var comma []byte
+		if s.rows > 1 {
+			comma = []byte(",")
+		}
+		return s.write(render.AppendJSON(comma, o, false))
 	case s.isDocument():
 		s.objects = append(s.objects, o)
 		return nil
 	case s.out.Machine():
 		return s.out.Stream(o, name, nil, nil)
 	}
-	if s.table.Row(cells...); len(s.table.Rows) < alignedRows {
+	if s.table.Row(cells...); len(s.table.Rows) < alignedRows && !s.live {
 		return nil
 	}
 	return s.flush()
@@ -41,11 +73,13 @@ func (s *rowStream) flush() error {
 	return s.out.StreamRows(s.table.Columns, rows)
 }
 
-// end prints what is left. A document is the summary, with the list as one more member.
-func (s *rowStream) end(summary render.Object, member string) error {
-	if !s.isDocument() {
-		return s.flush()
+// end prints what is left.
+func (s *rowStream) end() error {
+	switch s.out.Form {
+	case render.FormJSON:
+		return s.write([]byte("]}\n"))
+	case render.FormYAML:
+		return s.out.Print(render.View{Object: s.document()})
 	}
-	summary.Add(member, s.objects)
-	return s.out.Print(render.View{Object: summary})
+	return s.flush()
 }

@@ -1,0 +1,233 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"slices"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// FollowOptions are the options of FollowResults. The zero value follows until the context ends.
+type FollowOptions struct {
+	// UntilEmpty ends the sequence once no matching item can finish without an operator.
+	UntilEmpty bool
+	// Listed is called once the items that were done at the start have been yielded. It learns how
+	// many matching items the board had removed by then, or gets nil from a node that does not count them.
+	Listed func(removed *wirepb.RemovedCount)
+}
+
+// FollowResults yields the done items of a pattern, and then every item as it is completed. Each
+// completion comes once, also when the leader changes. If an item is removed or reopened before its
+// result could be read, it comes with InputGone and ResultGone set.
+//
+// An error ends the sequence. It is ErrCompacted if the caller fell so far behind that the board no
+// longer knows which items were completed.
+func (b *Board) FollowResults(ctx context.Context, pattern string, opts FollowOptions) iter.Seq2[*wirepb.ItemResult, error] {
+	return func(yield func(*wirepb.ItemResult, error) bool) {
+		f := &follower{b: b, pattern: pattern, opts: opts, listed: map[completion]bool{},
+			yield: func(item *wirepb.ItemResult) bool { return yield(item, nil) }}
+		if err := f.run(ctx); err != nil && err != errStopFollowing {
+			yield(nil, err)
+		}
+	}
+}
+
+var errStopFollowing = errors.New("the caller wants no more results")
+
+// completion tells the completions of one key apart. An older node does not name the generation.
+type completion struct {
+	key        string
+	wallMs     int64
+	generation uint64
+}
+
+func completionOf(item *wirepb.ItemResult) completion {
+	return completion{item.Key, item.DoneWallMs, item.Generation}
+}
+
+// lookUp finds the completion that an event reports.
+func lookUp[V any](in map[completion]V, e *boardpb.Event) (V, bool) {
+	if v, found := in[completion{e.Key, e.WallMs, e.Generation}]; found {
+		return v, true
+	}
+	v, found := in[completion{e.Key, e.WallMs, 0}]
+	return v, found
+}
+
+type follower struct {
+	b       *Board
+	pattern string
+	opts    FollowOptions
+	yield   func(*wirepb.ItemResult) bool
+
+	listed    map[completion]bool // what the first listing yielded, until the events are past it
+	listedRev uint64
+	nextRev   uint64 // the events below it have been handled
+}
+
+// run opens the watch before it lists, so that no completion falls between the two.
+func (f *follower) run(ctx context.Context) error {
+	_, start, err := f.b.Queue(ctx, f.pattern, ReadOptions{})
+	if err != nil {
+		return err
+	}
+	f.nextRev = start.Rev + 1
+	watch, err := f.watch(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer watch.Close()
+	if err := f.list(ctx); err != nil {
+		return err
+	}
+	if err := f.follow(ctx, watch, f.opts.UntilEmpty); err != nil {
+		return err
+	}
+	// The queue is empty, but the node that serves the watch may lag behind the one that said so.
+	rest, err := f.watch(ctx, true)
+	if err != nil {
+		return err
+	}
+	defer rest.Close()
+	return f.follow(ctx, rest, false)
+}
+
+func (f *follower) watch(ctx context.Context, noFollow bool) (*Watch, error) {
+	return f.b.Watch(ctx, WatchOptions{Patterns: []string{f.pattern}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE}, FromRev: f.nextRev, NoFollow: noFollow})
+}
+
+func (f *follower) list(ctx context.Context) error {
+	for q := (&wirepb.ResultsQuery{Pattern: f.pattern, Limit: maxResultsPage}); ; {
+		page, read, err := f.b.ResultsPage(ctx, q, ReadOptions{})
+		if err != nil {
+			return err
+		}
+		for _, item := range page.GetItems() {
+			if f.listed[completionOf(item)] = true; !f.yield(item) {
+				return errStopFollowing
+			}
+		}
+		if q.After = page.GetNext(); q.After == "" {
+			if f.listedRev = read.Rev; f.opts.Listed != nil {
+				f.opts.Listed(page.GetRemoved())
+			}
+			return nil
+		}
+	}
+}
+
+// follow handles events until the watch ends, or with untilEmpty until nothing more can finish.
+func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) error {
+	for {
+		events, err := f.nextEvents(ctx, watch)
+		if err := f.report(ctx, events); err != nil {
+			return err
+		}
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case untilEmpty && len(events) == 0:
+			queue, _, err := f.b.Queue(ctx, f.pattern, ReadOptions{})
+			if err != nil && !f.outage(ctx, err) || err == nil && (WorkProgress{Queue: queue}).Left() == 0 {
+				return err
+			}
+		}
+	}
+}
+
+// nextEvents waits a second for an event, and adds those that have arrived with it. It never splits a revision.
+func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boardpb.Event, err error) {
+	soon, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for {
+		m, err := watch.Next(soon)
+		if err != nil {
+			if ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded) {
+				err = nil
+			}
+			return events, err
+		}
+		if f.nextRev = max(f.nextRev, m.Rev+1); m.Kind == MessageEvent {
+			events = append(events, m.Event)
+		}
+		if len(events) > 0 && len(watch.rest) == 0 && (len(watch.out) == 0 || len(events) >= maxResultsPage) {
+			return events, nil
+		}
+	}
+}
+
+// report yields an item for each event that the first listing has not covered.
+func (f *follower) report(ctx context.Context, events []*boardpb.Event) error {
+	events = slices.DeleteFunc(events, func(e *boardpb.Event) bool {
+		if e.Rev > f.listedRev {
+			f.listed = nil
+		}
+		_, listed := lookUp(f.listed, e)
+		return listed
+	})
+	for batch := range slices.Chunk(events, maxResultsPage) {
+		items, err := f.read(ctx, batch)
+		for f.outage(ctx, err) {
+			items, err = f.read(ctx, batch)
+		}
+		if err != nil {
+			return err
+		}
+		for _, e := range batch {
+			item, found := lookUp(items, e)
+			if !found {
+				item = &wirepb.ItemResult{Key: e.Key, InputGone: true, ResultGone: true, Worker: e.Holder, DoneWallMs: e.WallMs,
+					Generation: e.Generation, Status: boardpb.ItemStatus_ITEM_STATUS_DONE}
+			}
+			if !f.yield(item) {
+				return errStopFollowing
+			}
+		}
+	}
+	return nil
+}
+
+// outage tells whether a read failed only because no leader answered, and pauses if so. The watch
+// outlasts an outage, and the reads must too.
+func (f *follower) outage(ctx context.Context, err error) bool {
+	return err != nil && !final(err) && f.b.c.rest(ctx, time.Second) == nil
+}
+
+// read returns the items of some events that are still done.
+func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[completion]*wirepb.ItemResult, error) {
+	var keys []string
+	for _, e := range events {
+		keys = append(keys, e.Key)
+	}
+	slices.Sort(keys)
+	keys = slices.Compact(keys)
+	items := map[completion]*wirepb.ItemResult{}
+	collect := func(q *wirepb.ResultsQuery) error {
+		for page, err := range f.b.ResultPages(ctx, q, ReadOptions{}) {
+			if err != nil {
+				return err
+			}
+			for _, item := range page.GetItems() {
+				items[completionOf(item)] = item
+			}
+		}
+		return nil
+	}
+	err := collect(&wirepb.ResultsQuery{Pattern: f.pattern, Keys: keys})
+	if !errors.Is(err, ErrBadRequest) {
+		return items, err
+	}
+	for _, key := range keys { // an older node takes no list of keys
+		if err := collect(&wirepb.ResultsQuery{Pattern: key}); err != nil {
+			return nil, err
+		}
+	}
+	return items, nil
+}

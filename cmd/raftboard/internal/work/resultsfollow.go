@@ -1,0 +1,69 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// followResults prints the done items, and then each one as it finishes.
+func (a *app) followResults(ctx context.Context, b *client.Board, pattern string, f resultFlags) (err error) {
+	rows := a.newResultRows(f)
+	rows.live = true
+	show := rows.print
+	if a.console.Out.Form == render.FormCSV {
+		sheet := newResultSheet(a.console.Out, f)
+		if err := sheet.printHeader(); err != nil {
+			return err
+		}
+		show = sheet.print
+	}
+	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) { a.warnRemoved(removed) }}
+	printed, missed := 0, 0
+	for item, failure := range b.FollowResults(ctx, pattern, opts) {
+		if err = failure; err == nil {
+			err = show(item)
+		}
+		if err != nil {
+			break
+		}
+		if printed++; item.ResultGone {
+			if missed++; missed == 1 {
+				a.console.Warn("warning: the result of %s was removed before it could be read; the output marks such results as gone", item.Key)
+			}
+		}
+		if uint(printed) == f.count {
+			break
+		}
+	}
+	if err == nil && f.untilEmpty {
+		err = a.warnNotDone(ctx, b, pattern, printed)
+	}
+	const hint = "raise keep_done or read the output faster, and post the missing rows again"
+	loss := fmt.Sprintf("%d of %s were removed before they could be read, and are marked as gone", missed, cli.CountOf(printed, "result"))
+	switch {
+	case missed > 0 && err == nil:
+		return &exitcode.Error{Status: exitcode.Other, Msg: loss, Hint: hint}
+	case missed > 0:
+		a.console.Warn("warning: %s", loss)
+	}
+	if errors.Is(err, client.ErrCompacted) {
+		return cli.Hinted(cli.Refused(err), "the output lacks the items that finished since; run the command again, which starts with all that are still on the board")
+	}
+	return cli.Refused(err)
+}
+
+func (a *app) warnNotDone(ctx context.Context, b *client.Board, pattern string, done int) error {
+	queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
+	if notDone, statuses := jsonform.Unfinished(queue.GetCounts()); notDone > 0 {
+		a.console.Warn("%d done, %d not done (%s)", done, notDone, statuses)
+	}
+	return err
+}

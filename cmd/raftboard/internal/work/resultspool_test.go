@@ -1,0 +1,39 @@
+package work
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	wirepb "raftboard/transport/pb"
+)
+
+func TestASpoolReturnsItsResultsInTheOrderOfPostingWhereverItKeptThem(t *testing.T) {
+	dir := t.TempDir()
+	for folder, onDisk := range map[string]bool{dir: true, filepath.Join(dir, "missing"): false} {
+		t.Setenv("TMPDIR", folder)
+		spool := &resultSpool{memory: 100}
+		var want, got []string
+		for i := range 50 {
+			item := &wirepb.ItemResult{Key: fmt.Sprint("claims/", i), Result: fmt.Append(nil, i*i), PostedPos: uint64(50 - i)}
+			if err := spool.add(item); err != nil {
+				t.Fatal(err)
+			}
+			want = slices.Insert(want, 0, item.Key+"="+string(item.Result))
+		}
+		spool.sortByPosting()
+		err := spool.each(func(item *wirepb.ItemResult) error {
+			got = append(got, item.Key+"="+string(item.Result))
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want) || (spool.onDisk > 0) != onDisk {
+			t.Errorf("%s: %v, %d bytes on disk, %v", folder, got, spool.onDisk, err)
+		}
+		spool.close()
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("left behind: %v, %v", left, err)
+	}
+}

@@ -1,0 +1,89 @@
+package board
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// ResultsQuery selects the items of a pattern.
+type ResultsQuery struct {
+	Pattern, After string
+	Limit          uint32
+	Unfinished     bool     // also the items that are not done; they have no result
+	Keys           []string // only these, in ascending order; none: all
+}
+
+// Results returns the done items of a pattern in the order of their keys. next works as in List.
+func Results(b *state.Board, pattern string, limit uint32, after string) (items []Finished, next string, r *boardpb.Result) {
+	return SelectResults(b, ResultsQuery{Pattern: pattern, Limit: limit, After: after})
+}
+
+// SelectResults is Results with more ways to select the items.
+func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next string, r *boardpb.Result) {
+	p, _, r := itemPattern(b, q.Pattern)
+	if r == nil && q.After != "" {
+		r = checkAfter(state.CheckKey(q.After))
+	}
+	if r == nil && (len(q.Keys) > listMax || !slices.IsSorted(q.Keys)) {
+		r = bad("keys", "give at most %d keys, in ascending order", listMax)
+	}
+	if r != nil {
+		return nil, "", r
+	}
+	page := newPage(q.Limit, listDefault, listMax)
+	last, scanned := "", 0
+	visit := func(key string, l *boardpb.Lease) bool {
+		if status := l.Status(); p.Match(key) && (l.State == done || q.Unfinished && status != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED) {
+			item := anyStatus(b, l)
+			if !page.fits(len(key) + len(l.ResultRef) + len(item.Input.GetValue()) + len(item.Result.GetValue()) + len(l.Reason)) {
+				next = last
+				return false
+			}
+			items = append(items, item)
+		}
+		last = key
+		if scanned++; scanned == scanMost {
+			next = key
+		}
+		return next == ""
+	}
+	if len(q.Keys) == 0 {
+		b.Leases(start(p, q.After), func(key string, l *boardpb.Lease) bool { return strings.HasPrefix(key, p.Prefix()) && visit(key, l) })
+	}
+	for _, key := range q.Keys {
+		if l := b.Lease(key); l != nil && key > max(q.After, last) && !visit(key, l) {
+			break
+		}
+	}
+	return items, next, nil
+}
+
+// anyStatus leaves out the result of an item that is not done, which may be that of an earlier run.
+func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
+	item := finished(b, l)
+	if l.State != done {
+		item.Result, item.ResultGone = nil, false
+	}
+	return item
+}
+
+// FailureOf says why the last attempt at an unfinished item did not finish it, or is empty.
+func FailureOf(l *boardpb.Lease) string {
+	cause, reason := l.EndedBy, l.Reason
+	if l.State == held && len(l.Previous) > 0 {
+		cause, reason = l.Previous[0].EndedBy, l.Previous[0].Reason
+	}
+	switch {
+	case l.State == done:
+		return ""
+	case cause == boardpb.EndedBy_ENDED_BY_EXPIRED:
+		return cmp.Or(reason, "the lease expired")
+	case cause == boardpb.EndedBy_ENDED_BY_FAILED:
+		return cmp.Or(reason, "the attempt failed without a reason")
+	}
+	return reason
+}
