@@ -11,7 +11,7 @@ import (
 
 // Input returns the value with which the item was posted, or nil if it was not posted. That is Value,
 // unless a checkpoint or an earlier result has replaced it. Input then reads the posted version, and
-// returns ErrCompacted if the board no longer has it. For an item that was posted below feature
+// returns ErrCompacted if the board gave it up below feature level 3. For an item that was posted below feature
 // level 2, the board does not know that version, and Input is Value.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
 	return l.loop.b.InputOf(ctx, l.claimed)
@@ -35,7 +35,7 @@ func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, err
 	}
 	return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: grant.GetKey(), Version: version,
 		Message: fmt.Sprintf("the board no longer has %s@%d, the item's input", grant.GetKey(), version),
-		Hint:    "post the input again under a new key"}}
+		Hint:    "post the item again with its original value, which restores the input; below feature level 3, post it under a new key"}}
 }
 
 // Needs lists the items that this one needed, each with the reference of its result.

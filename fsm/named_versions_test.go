@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -177,6 +178,9 @@ func TestPostingARowAgainRestoresAnInputThatAnOlderLevelLost(t *testing.T) {
 		r.wantValue("claims/a", 1, "")
 		r.do(levelOf(state.Level3))
 		r.refuses(boardpb.Code_CODE_COMPACTED, "reopen claims/a")
+		if rows, _ := board.Why(r.board(), "claims/a"); !slices.ContainsFunc(rows, func(row board.WhyRow) bool { return row.What == "input" }) {
+			t.Errorf("level %d: why does not say that the input is gone: %v", level, rows)
+		}
 		for range 2 {
 			if got := r.must("enqueue skip claims/a 11 key=again").Tally; got.Restored != 1 || got.Existing != 1 || got.Posted+got.Different != 0 {
 				t.Errorf("level %d: %v", level, got)

@@ -109,6 +109,9 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "free", Since: l.EndedWallMs, About: fmt.Sprintf("generation %d was the last", l.Generation),
 			Command: "raftboard claim " + key})
 	}
+	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
+		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Command: "raftboard post " + key + " VALUE"})
+	}
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}

@@ -15,7 +15,7 @@ func queueRoutes() group {
 	const requeued = "...Result count:int skipped?:int dry_run?:bool"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
-			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int"},
+			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/reopen", id: "reopenItems", summary: "Make done items claimable again",
@@ -27,11 +27,11 @@ func queueRoutes() group {
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim]"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
-			handler: handle(listResults), answer: "rev:int results:[ItemResult] next?"},
+			handler: handle(listResults), answer: "rev:int results:[ItemResult] next? removed?:int removed_at_most?:int removed_incomplete?:bool"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
-		"ItemResult": "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool",
+		"ItemResult": "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool posted_pos?:int",
 	}}
 }
 
@@ -94,7 +94,7 @@ func postItems(q *request, in *struct {
 		tally = &boardpb.Tally{Posted: 1}
 	}
 	o, err := written(res, err)
-	posted := client.Posted{New: int(tally.GetPosted()), Existing: int(tally.GetExisting()), Different: int(tally.GetDifferent())}
+	posted := client.Posted{New: int(tally.GetPosted()), Existing: int(tally.GetExisting()), Different: int(tally.GetDifferent()), Restored: int(tally.GetRestored())}
 	return append(o, jsonform.Posted(len(in.Items), posted)...), err
 }
 
@@ -121,9 +121,13 @@ func listResults(q *request, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	o := jsonform.Obj("rev", read.Rev, "results", jsonform.Each(page.Items, jsonform.ItemResult))
+	o := jsonform.Obj("rev", read.Rev, "results", jsonform.Each(page.Items, func(item *wirepb.ItemResult) jsonform.Object {
+		row := jsonform.ItemResult(item)
+		row.Add("posted_pos", item.PostedPos)
+		return row
+	}))
 	o.AddSet("next", page.Next)
-	return o, nil
+	return append(o, jsonform.Removed(page.Removed)...), nil
 }
 
 // purgeItems takes its steps under keys that follow from the caller's, which Board.Purge cannot do. A

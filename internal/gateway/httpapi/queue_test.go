@@ -32,10 +32,12 @@ func TestAQueueFromPostToPurge(t *testing.T) {
 		c.call(200, "POST /items/unpark", `{"key":"claims/a"}`)
 		c.call(409, "POST /items/unpark", `{"key":"claims/a"}`).want(`{"code":"wrong_state"}`)
 		c.call(200, c.call(200, "POST /claims", claimNext).leaseRoute("complete"), `{"result":0}`)
-		next := c.call(200, "GET /results?pattern=claims/*&limit=1", "").want(`{"results":[{"key":"claims/a","input":1}]}`).text("next")
+		next := c.call(200, "GET /results?pattern=claims/*&limit=1", "").want(`{"results":[{"key":"claims/a","input":1,"posted_pos":1}]}`).text("next")
 		c.call(200, "GET /results?pattern=claims/*&after="+next, "").want(`{"results":[{"result":1e2}],"next":null}`)
 		c.call(200, "POST /purge", `{"pattern":"claims/*","dry_run":true}`).want(`{"purged":1}`)
 		c.call(200, "POST /purge", `{"pattern":"claims/*"}`).want(`{"purged":1,"needed":1}`)
+		c.call(200, "GET /results?pattern=claims/*", "").want(`{"removed":1,"removed_at_most":null,"removed_incomplete":null}`)
+		c.call(200, "GET /results?pattern=claims/a", "").want(`{"removed":null}`)
 	})
 }
 
