@@ -27,9 +27,16 @@ var errAnsweredLate = errors.New("an earlier try was answered")
 // window of its loop.
 func (b *Board) renew(ctx context.Context, cmd *boardpb.Command, useful time.Duration, accept func(answer) error) error {
 	b.address(ctx, cmd)
+	seen, err := b.beginCall()
+	if err != nil {
+		return err
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	take := func(ans answer) error {
+		if err := b.checkResult(seen, cmd, ans.result); err != nil {
+			return err
+		}
 		b.observe(cmd, ans.result)
 		return accept(ans)
 	}

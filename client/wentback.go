@@ -38,8 +38,9 @@ func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Res
 }
 
 // checkRead compares the answer to a read. Only a linearizable read of the present must show the newest revision.
+// A diff shows the revision at which it ends.
 func (b *Board) checkRead(seen seenRev, opts ReadOptions, got *wirepb.ReadResponse) error {
-	if opts.Consistency == AtLeast || opts.Consistency == Stale || opts.AtRev != 0 {
+	if opts.Consistency == AtLeast || opts.Consistency == Stale || opts.AtRev != 0 || got.GetDiff() != nil {
 		return nil
 	}
 	return b.checkRev(seen, got.Incarnation, got.Rev)

@@ -99,7 +99,7 @@ func TestAClientReportsARevisionThatWentBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		boards := map[string]*client.Board{}
-		for _, name := range []string{"read", "write", "watch"} {
+		for _, name := range []string{"read", "write", "watch", "renewal"} {
 			boards[name] = dialNodes(t, c, c.Addrs()...).Board("default")
 		}
 		appendFacts(t, boards["write"], 1)
@@ -109,18 +109,25 @@ func TestAClientReportsARevisionThatWentBack(t *testing.T) {
 		}
 		watch, err := boards["watch"].Watch(t.Context(), client.WatchOptions{Patterns: []string{"facts/*"}, FromRev: 1})
 		noError(t, err)
+		loop, err := boards["renewal"].OpenLoop(t.Context(), client.LoopOptions{})
+		noError(t, err)
+		lease, _, err := loop.Claim(t.Context(), "claims/a", client.ClaimOptions{Duration: time.Minute})
+		noError(t, err)
 		loseWrites(t, c, func() {
 			appendFacts(t, boards["write"], 5)
+			noError(t, read(boards["renewal"]))
 			noError(t, read(boards["read"]))
 			c.Eventually("the watch has seen the writes", func() bool { return boards["watch"].Rev() >= boards["write"].Rev() })
 		})
 
+		c.Eventually("the holder gives up its lease", func() bool { return lease.Context().Err() != nil })
 		got := map[string]error{"read": read(boards["read"])}
 		for got["watch"] == nil {
 			_, got["watch"] = watch.Next(t.Context())
 		}
 		_, got["write"] = boards["write"].Do(t.Context(), add("facts/a", "1"))
 		appendFacts(t, dialNodes(t, c, c.Addrs()...).Board("default"), 10)
+		got["renewal"] = read(boards["renewal"])
 		got["a read after the board has caught up"] = read(boards["read"])
 		for call, err := range got {
 			if !errors.Is(err, client.ErrRevWentBack) || !errors.Is(err, client.ErrReset) {
