@@ -33,7 +33,8 @@ type evidence struct {
 
 // Whole judges a history by every rule that applies to its workload. It reads nothing but the
 // history, so a verdict can be had again from the files of a run.
-func Whole(h *history.History) Judgement {
+func Whole(all *history.History) Judgement {
+	h := WithoutForks(all)
 	e := &evidence{History: h, decided: h.Ops}
 	var found []Finding
 	e.order, found = Agree(h)
@@ -48,6 +49,8 @@ func Whole(h *history.History) Judgement {
 		e.decided = Cut(h.Ops, e.order)
 	}
 	found = append(found, e.ofWorkload()...)
+	found = append(found, Forks(all, e.order)...)
+	found = append(found, Timestamps(h, e.order)...)
 	found = append(found, Globals(h, e.order)...)
 	found = append(found, Valid(h, e.order, Demanded(h.Run))...)
 	found = append(found, Harness(h, e.order)...)

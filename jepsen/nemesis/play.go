@@ -32,7 +32,7 @@ func (n Needs) Or(m Needs) Needs {
 	return Needs{n.Relay || m.Relay, n.Power || m.Power, n.Tagged || m.Tagged, n.Compact || m.Compact, n.Other || m.Other}
 }
 
-// All lists the nemeses in the order N0 to N16.
+// All lists the nemeses in the order N0 to N17.
 func All() []Nemesis {
 	return []Nemesis{
 		{Name: "none", ID: "N0", What: "nothing: the control, and the baseline"},
@@ -56,6 +56,7 @@ func All() []Nemesis {
 		{Name: "compaction", ID: "N14", What: "a node, or the leader, is away until the log it would need is gone", Needs: Needs{Compact: true}, do: compaction},
 		{Name: "cpu", ID: "N15", What: "a node gets a small share of a core", do: cpu},
 		{Name: "failpoint", ID: "N16", What: "a node breaks or waits at a named point of its code", Needs: Needs{Tagged: true, Compact: true}, do: failpoint},
+		{Name: "rollback", ID: "N17", What: "a node comes back from an old copy of its data, and elects a leader that lacks writes", do: rollback},
 	}
 }
 

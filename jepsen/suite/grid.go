@@ -30,6 +30,7 @@ func columns() []Cell {
 		{Column: "N13b", Nemeses: []string{"handover"}}, // alone, so that no other fault excuses an outage
 		{Column: "N14", Nemeses: []string{"compaction"}},
 		{Column: "N16", Nemeses: []string{"failpoint"}},
+		{Column: "N17", Nemeses: []string{"rollback"}},
 	}
 }
 
@@ -37,22 +38,22 @@ func columns() []Cell {
 // of columns.
 func rows() []string {
 	return []string{
-		"register     o # # # # o o o o # . o o",
-		"append       # # # # # # o # o o . # #",
-		"txn          o o o # o o . . . o . . .",
-		"lease        o # o # # o o . # # . # o",
-		"work         # # # # # o o . # o . o o",
-		"retry        o # # # o # . . o # . # #",
-		"feed         o # o # o o o o . o . # #",
-		"stale-reads  o # # o # o o . # # . . .",
-		"operations   o o o # o o o o . # # # o",
-		"soak         o o o o o o o o o o . o o",
-		"author       o o . o . . . . . o . . .",
-		"files        o # o # # o . . . o . o .",
-		"transcript   o # o # # o . . . o . o .",
-		"lease-http   o # o o # o . . o o . o .",
-		"work-http    o # o # o o . . o o . o .",
-		"retry-http   o o # # o o . . o o . o .",
+		"register     o # # # # o o o o # . o o .",
+		"append       # # # # # # o # o o . # # #",
+		"txn          o o o # o o . . . o . . . .",
+		"lease        o # o # # o o . # # . # o o",
+		"work         # # # # # o o . # o . o o o",
+		"retry        o # # # o # . . o # . # # .",
+		"feed         o # o # o o o o . o . # # .",
+		"stale-reads  o # # o # o o . # # . . . .",
+		"operations   o o o # o o o o . # # # o .",
+		"soak         o o o o o o o o o o . o o .",
+		"author       o o . o . . . . . o . . . .",
+		"files        o # o # # o . . . o . o . .",
+		"transcript   o # o # # o . . . o . o . .",
+		"lease-http   o # o o # o . . o o . o . .",
+		"work-http    o # o # o o . . o o . o . .",
+		"retry-http   o o # # o o . . o o . o . .",
 	}
 }
 

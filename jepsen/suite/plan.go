@@ -76,6 +76,8 @@ func (p Plan) Complete() (Plan, error) {
 		err = errors.Join(err, errors.New("--auth token goes with --tls: a token is sent over TLS alone"))
 	case len(p.Nemeses) > 1 && slices.Contains(p.Nemeses, "none"):
 		err = errors.Join(err, fmt.Errorf("the nemesis none goes with no other, and %v are asked for", p.Nemeses))
+	case len(p.Nemeses) > 1 && slices.Contains(p.Nemeses, "rollback"):
+		err = errors.Join(err, fmt.Errorf("the nemesis rollback needs every node and every link for itself, and %v are asked for", p.Nemeses))
 	case len(slices.Compact(slices.Sorted(slices.Values(p.Nemeses)))) < len(p.Nemeses):
 		err = errors.Join(err, fmt.Errorf("a nemesis is named twice: %v", p.Nemeses))
 	case len(CannotDo(p.Driver, p.Nemeses)) > 0:

@@ -1,0 +1,76 @@
+package check
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/jepsen/history"
+)
+
+// lostWritesCause is what a node must say when it stops to keep committed entries.
+const lostWritesCause = "acknowledged writes are missing"
+
+// forked tells whether a record of a node belongs to a second history.
+func forked(f *history.Fault, node string, at time.Duration) bool {
+	return f.Name == history.Fork && at >= f.Start && at <= f.End && slices.Contains(f.Targets, node)
+}
+
+// WithoutForks leaves out the lives in which nodes ran a second history on purpose. Every other rule holds for the rest.
+func WithoutForks(h *history.History) *history.History {
+	lives := map[life]bool{}
+	for i := range h.Faults {
+		if f := &h.Faults[i]; f.Name == history.Fork {
+			for _, r := range h.Roles {
+				if r.Role != "down" && forked(f, r.Node, r.At) { // the life before may end as the fork begins
+					lives[life{r.Node, r.Life}] = true
+				}
+			}
+		}
+	}
+	if len(lives) == 0 {
+		return h
+	}
+	rest := *h
+	rest.Applied = slices.DeleteFunc(slices.Clone(h.Applied), func(r history.Applied) bool { return lives[life{r.Node, r.Life}] })
+	rest.Install = slices.DeleteFunc(slices.Clone(h.Install), func(r history.Installed) bool { return lives[life{r.Node, r.Life}] })
+	rest.Roles = slices.DeleteFunc(slices.Clone(h.Roles), func(r history.Role) bool { return lives[life{r.Node, r.Life}] })
+	return &rest
+}
+
+// Forks is D2: where two histories met, a node stopped and named the cause. A is the order without them.
+// That the writes were kept is left to the other rules.
+func Forks(h *history.History, a *Order) (found []Finding) {
+	for i := range h.Faults {
+		f := &h.Faults[i]
+		if f.Name != history.Fork || f.Error != "" {
+			continue
+		}
+		index := forkedAt(h, f, a)
+		stopped := slices.ContainsFunc(h.Faults, func(g history.Fault) bool {
+			return g.Name == "ended" && g.Start >= f.Start && g.Start <= f.End && strings.Contains(g.Witness, lostWritesCause)
+		})
+		switch {
+		case index == 0:
+			found = append(found, invalid("%v applied nothing from %v to %v that differs from the other history", f.Targets, f.Start, f.End))
+		case !stopped:
+			found = append(found, violation("D2", "%v ran another history from %v to %v, and no node stopped because %s",
+				f.Targets, f.Start, f.End, lostWritesCause).at(index))
+		}
+	}
+	return found
+}
+
+// forkedAt is the first entry that the second history applied in the place of another one, or 0.
+func forkedAt(h *history.History, f *history.Fault, a *Order) uint64 {
+	for i := range h.Applied {
+		r := &h.Applied[i]
+		if r.Position > 0 || !forked(f, r.Node, r.At) {
+			continue
+		}
+		if at := a.behind(r.Index - 1); at < len(a.Records) && (a.Records[at].Index != r.Index || differs(&a.Records[at], r) != "") {
+			return r.Index
+		}
+	}
+	return 0
+}

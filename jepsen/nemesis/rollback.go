@@ -1,0 +1,114 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"raftboard/jepsen/history"
+)
+
+// Copier is a Target that can copy a node's data, as a snapshot of its machine does.
+type Copier interface {
+	// CopyData copies what a node that is down has stored. putBack replaces that node's data with the copy, while
+	// the node is down. It may be called several times.
+	CopyData(node int) (putBack func() error, err error)
+}
+
+// noticeWithin is how many election timeouts the nodes have to notice that their histories differ.
+const noticeWithin = 20
+
+// oldCopy is one play of rollback.
+type oldCopy struct {
+	*Hand
+	copied          int   // the node whose old copy comes back
+	absent, keepers []int // those that miss the writes, and those that alone keep them
+	putBack         []func() error
+}
+
+// rollback is N17: a node comes back from an old copy of its data, and elects a leader with nodes that were down.
+// That majority lacks acknowledged writes, and when the nodes that have them return, one side must stop.
+//
+// No client sees the second history. At the end its nodes get their old data once more, and follow the keepers.
+// So the rest of the run is one history, which holds those writes only if the keepers have kept them.
+func rollback(ctx context.Context, h *Hand, length time.Duration) error {
+	nodes := h.some(len(h.live()))
+	free, ok := h.take(nodes, true)
+	if !ok {
+		return nil
+	}
+	defer free()
+	c := &oldCopy{Hand: h, copied: nodes[0], absent: nodes[1 : 1+h.minority()], keepers: nodes[1+h.minority():]}
+	f := h.begin("rollback", "N17", nodes)
+	if err := c.missWrites(ctx, length); err != nil {
+		return h.end(f, "", err)
+	}
+	over := h.deserted("N17", nodes)
+	clients := both(nodes, []int{Clients})
+	err := errors.Join(each(nodes, h.kill), h.shape(clients, Shape{Cut: true}), c.restore())
+	if err == nil {
+		err = c.fork(ctx)
+	}
+	over()
+	// The old copy has forgotten its votes, so it starts when there is a leader.
+	err = errors.Join(err, c.restore(), each(h.others(c.copied), h.start), h.shape(clients, Shape{}))
+	_, _, leaderless := h.leader(ctx, down*h.Timeout)
+	err = errors.Join(err, leaderless, h.start(c.copied), h.ready(ctx, down*h.Timeout, nodes...))
+	return h.end(f, fmt.Sprintf("%v came back from an old copy, beside %v; only %v had the writes since then",
+		h.names([]int{c.copied}), h.names(c.absent), h.names(c.keepers)), err)
+}
+
+// missWrites copies the data of a majority, and lets the cluster write without the absent nodes.
+func (c *oldCopy) missWrites(ctx context.Context, length time.Duration) error {
+	if err := errors.Join(c.killAndCopy(c.copied), c.start(c.copied), c.ready(ctx, down*c.Timeout, c.copied)); err != nil {
+		return err
+	}
+	if err := each(c.absent, c.killAndCopy); err != nil {
+		return err
+	}
+	_, _, err := c.leader(ctx, down*c.Timeout)
+	rest(ctx, max(length, 3*c.Timeout))
+	return err
+}
+
+func (c *oldCopy) killAndCopy(node int) error {
+	copier, can := c.Target.(Copier)
+	if !can {
+		return ErrUnsupported
+	}
+	if err := c.kill(node); err != nil {
+		return err
+	}
+	putBack, err := copier.CopyData(node)
+	if err == nil {
+		c.putBack = append(c.putBack, putBack)
+	}
+	return err
+}
+
+func (c *oldCopy) restore() (err error) {
+	for _, putBack := range c.putBack {
+		err = errors.Join(err, putBack())
+	}
+	return err
+}
+
+// fork runs the second history, lets the keepers meet it, and leaves all nodes down.
+func (c *oldCopy) fork(ctx context.Context) error {
+	forked := slices.Concat([]int{c.copied}, c.absent)
+	b := c.blame("N17", c.live()...)
+	defer b.over()
+	f := c.begin(history.Fork, "N17", forked)
+	err := each(forked, c.start)
+	_, leader, leaderless := c.leader(ctx, down*c.Timeout)
+	err = errors.Join(err, leaderless, each(c.keepers, c.start))
+	for began := time.Now(); err == nil && b.died() == nil && time.Since(began) < noticeWithin*c.Timeout; {
+		if !rest(ctx, lookEvery) {
+			break
+		}
+	}
+	err = errors.Join(err, each(c.live(), c.kill))
+	return c.end(f, fmt.Sprintf("they elected a leader in term %d", leader.Term), err)
+}

@@ -1,0 +1,30 @@
+package sim
+
+import "errors"
+
+// CopyData implements nemesis.Copier. It copies the disk of memory; the other files of a member do not change.
+func (r *Run) CopyData(i int) (putBack func() error, err error) {
+	whileDown := func(do func() error) error {
+		_, give, err := r.take(i)
+		if err != nil {
+			return err
+		}
+		defer give()
+		if r.servers.Running(i) != nil {
+			return errors.New("it is up, and has its files open")
+		}
+		return do()
+	}
+	err = whileDown(func() error {
+		disk := r.servers.Member(i).Disk
+		saved, err := disk.Copy()
+		putBack = func() error {
+			return whileDown(func() error {
+				disk.PutBack(saved)
+				return nil
+			})
+		}
+		return err
+	})
+	return putBack, err
+}
