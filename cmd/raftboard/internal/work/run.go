@@ -190,6 +190,9 @@ func (a *app) settle(f *runFlags, lease *client.Lease, failure string) error {
 	if refused, ok := errors.AsType[*exitcode.Refused](err); ok && refused.Result.GetCode() == boardpb.Code_CODE_TOO_LARGE {
 		return errors.Join(err, a.parkTooLarge(ctx, f, lease, refused.Result))
 	}
+	if refusedWith(err, boardpb.Code_CODE_LIMIT_BOARD_BYTES) { // no fault of the item, so it keeps its attempt
+		return errors.Join(err, a.ended("released", lease)(lease.GiveBack(ctx)))
+	}
 	return err
 }
 
