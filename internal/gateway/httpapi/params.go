@@ -34,7 +34,7 @@ func (q *request) readOptions(in reading) client.ReadOptions {
 // readingPast is embedded instead of reading where the board can answer for an earlier revision.
 type readingPast struct {
 	reading
-	AtRev     uint64 `query:"at_rev" doc:"Read the board as it was right after this revision."`
+	AtRev     uint64 `query:"at_rev" doc:"Read the board as it was right after this revision. 0 means now."`
 	Execution string `query:"execution" doc:"Read only what was written in this execution."`
 }
 
