@@ -16,6 +16,9 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 	if level >= MaxLevel || RequiredLevel(c) <= max(level, 1) {
 		return nil
 	}
+	if r := board.CheckOldCap(c); r != nil {
+		return r
+	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(RequiredLevel(c)),
 		Message: fmt.Sprintf("this needs feature level %d, and the cluster is at level %d", RequiredLevel(c), level),
 		Hint:    "upgrade all nodes; raftboard status shows which ones hold the level back"}

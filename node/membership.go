@@ -130,9 +130,12 @@ func (n *Node) admits(node *boardpb.Node) error {
 	return nil
 }
 
-// putNode writes a record, if it says anything new.
+// putNode writes a record, if it says anything new. The member's memory stays as it is unless node has one.
 func (n *Node) putNode(ctx context.Context, node *boardpb.Node) error {
-	if proto.Equal(recordOf(n.fsm.View().Cluster(), node.Id), node) {
+	rec := recordOf(n.fsm.View().Cluster(), node.Id)
+	node = proto.CloneOf(node)
+	node.MemoryBytes = cmp.Or(node.MemoryBytes, rec.GetMemoryBytes())
+	if proto.Equal(rec, node) {
 		return nil
 	}
 	return n.internal(ctx, &boardpb.Command{Op: &boardpb.Command_NodePut{NodePut: &boardpb.NodePut{Node: node}}})

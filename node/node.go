@@ -69,6 +69,9 @@ type Config struct {
 	// PeerLevel asks another member for its MaxLevel before the level rises. If it is nil, the leader
 	// trusts the record of every member that answers its heartbeats.
 	PeerLevel func(ctx context.Context, nodeID string) (uint32, error)
+	// MemoryOf asks a member, this one too, how many bytes of memory it may use; 0 is not known. The default
+	// memory budget follows the smallest answer. If it is nil, this node records none when it leads.
+	MemoryOf func(ctx context.Context, nodeID string) (uint64, error)
 	// PeerReady asks another member whether it is ready, before it is offered the leadership. If it is
 	// nil, every member counts as ready, and a leader that is short of space hands over only once.
 	PeerReady func(ctx context.Context, nodeID string) bool
@@ -199,6 +202,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.proposer.run)
 	n.loops.Go(n.leadLoop)
 	n.loops.Go(n.housekeep)
+	n.loops.Go(n.followMemory)
 	n.loops.Go(n.settleLoop)
 	n.loops.Go(n.succeedLoop)
 	n.loops.Go(n.catchUpLoop)

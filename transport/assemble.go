@@ -61,7 +61,7 @@ func (s *Server) assembleAPI() (err error) {
 		return sessions.Inside.Load(), watchers.Inside.Load() + together.Inside.Load(), refused
 	}
 	s.monitor = &monitor.Monitor{Member: s.member, Links: s.enlist.Links, Wire: s.wire, Load: load,
-		Exposed: cfg.exposed(), DataDir: cfg.DataDir, HTTPURL: s.httpURL(), Started: time.Now()}
+		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Memory: cfg.Memory, HTTPURL: s.httpURL(), Started: time.Now()}
 	if s.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.monitor.Now); err != nil {
 		return err
 	}

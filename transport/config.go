@@ -71,6 +71,10 @@ type Config struct {
 	StoreTimeout      time.Duration // as node.Config says, like the next
 	MinFree           uint64
 
+	// Memory is how many bytes this process may use; 0: not known. The default memory budget of the cluster
+	// follows the member that has least.
+	Memory uint64
+
 	Hooks Hooks // the operator's own rules; its zero value is none
 
 	// Metrics is where the series of /metrics are registered, one registry for one server; nil is a

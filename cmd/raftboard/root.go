@@ -65,6 +65,7 @@ func (a *app) root() *cobra.Command {
 	group("boards", boards.Commands(a.g, a.console, a.remote))
 	group("cluster", cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()))
 	group("tools", manual.Commands(a.console, version()))
+	cli.AllowDays(root)
 	root.SetVersionTemplate(manual.VersionLine(version()) + "\n")
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})
 	root.SetHelpFunc(manual.Help)

@@ -25,7 +25,7 @@ var (
 			if ms := o.GetGraceMs(); ms < 0 || ms > state.MaxGraceMs {
 				return bad("grace_ms", "%d ms; 0 to %d", ms, state.MaxGraceMs)
 			}
-			return nil
+			return checkBudget(o.GetMemoryBudgetBytes())
 		}})
 )
 
@@ -39,6 +39,9 @@ func raiseLevel(s *state.State, _ *boardpb.Command, o *boardpb.Level) *boardpb.R
 		// Only a leader whose every node reported the level proposes it.
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(o.Level), Limit: boardpb.MaxLevel}
 	}
+	if o.Level >= state.Level3 && !s.AtLevel(state.Level3) {
+		s.SetCluster(func(rec *boardpb.ClusterRecord) { rec.MemoryFloorBytes = upgradeFloor(s) })
+	}
 	s.SetCluster(func(rec *boardpb.ClusterRecord) { rec.Level = max(rec.Level, o.Level) })
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
@@ -47,6 +50,9 @@ func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boar
 	s.SetCluster(func(rec *boardpb.ClusterRecord) {
 		if o.GraceMs != nil {
 			rec.GraceMs = *o.GraceMs
+		}
+		if o.MemoryBudgetBytes != nil { // the operator decides from now on, so the upgrade's floor goes
+			rec.MemoryBudgetBytes, rec.MemoryFloorBytes = *o.MemoryBudgetBytes, 0
 		}
 	})
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}

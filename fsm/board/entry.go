@@ -286,8 +286,11 @@ func noLarger(e, than *boardpb.Entry) bool {
 	return len(e.Value) <= len(than.Value) && len(e.Source) <= len(than.Source) && len(e.Summary) <= len(than.Summary) && len(e.Cites) <= len(than.Cites)
 }
 
-// fullBoard refuses what does not fit under the board's cap.
+// fullBoard refuses what does not fit under the board's cap, or into the cluster's memory budget.
 func fullBoard(x *state.Txn, key string, need uint64) *boardpb.Result {
+	if !x.FitsBudget(need) {
+		return overBudget(x.Cluster(), key, x.MemoryWith(need))
+	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Key: key, Got: x.LiveBytes() + need, Limit: boardLimit(x)}
 }
 
@@ -297,7 +300,7 @@ func boardLimit(x *state.Txn) uint64 {
 
 // inReserve tells whether so many bytes fit into the reserve above the cap, which is for what a full board still takes.
 func inReserve(x *state.Txn, need uint64) bool {
-	return x.LiveBytes()+need <= boardLimit(x)+boardLimit(x)/state.ResultsReserve
+	return x.LiveBytes()+need <= boardLimit(x)+boardLimit(x)/state.ResultsReserve && x.FitsBudgetReserve(need)
 }
 
 // checkSize refuses a value above the limit of its namespace, or of the board if that has none.

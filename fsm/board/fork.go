@@ -35,6 +35,11 @@ func BoardFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 	if r := eventsFit(s, o.Name, s.BeginTxn(o.From, c).Settings()); r != nil {
 		return r
 	}
+	if s.Job().GetCommand() != c { // a job that ends is judged by what it has built
+		if r := boardFits(s, s.BoardMemory(o.From)); r != nil {
+			return r
+		}
+	}
 	if s.IsLarge(o.From) {
 		return buildAsJob(s, c, o.Name)
 	}

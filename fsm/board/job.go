@@ -18,7 +18,8 @@ func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 		c = proto.CloneOf(c)
 		c.IdempotencyKey = cmp.Or(c.IdempotencyKey, fmt.Sprintf("job:%016x", c.Entropy)) // the answer needs a place
 		s.PutJob(&boardpb.Job{Id: s.Applied(), Command: c,
-			Cluster: &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores}})
+			Cluster: &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores,
+				MemoryBudgetBytes: jobBudget(s)}})
 	} else if j.Command != c {
 		return behindJob(j.Command)
 	}
@@ -35,7 +36,7 @@ func buildAsJob(s *state.State, c *boardpb.Command, name string) *boardpb.Result
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	if refused := eventsFit(s, name, scratch.BeginTxn(name, c).Settings()); refused != nil {
+	if refused := cmp.Or(eventsFit(s, name, scratch.BeginTxn(name, c).Settings()), builtFits(s, c, name, scratch.BoardMemory(name))); refused != nil {
 		return refused
 	}
 	s.Adopt(name)

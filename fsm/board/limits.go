@@ -16,7 +16,7 @@ func checkLimits(s *boardpb.BoardSettings) *boardpb.Result {
 		got, most uint64
 	}{
 		{"max_value_bytes", s.MaxValueBytes, state.MaxValueBytes},
-		{"max_board_bytes", s.MaxBoardBytes, state.MaxBoardBytes},
+		{"max_board_bytes", s.MaxBoardBytes, boardpb.WholeBudget},
 		{"history_versions", uint64(s.HistoryVersions), state.MaxHistoryVersions},
 		{"max_changes", s.MaxChanges, state.MaxChanges},
 		{"max_notes", s.MaxNotes, state.MaxNotes},

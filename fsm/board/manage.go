@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,9 +15,11 @@ import (
 var (
 	boardCreateOp = boardOp(operation[*boardpb.BoardCreate]{flags: recallsAll, recall: recallNewBoard, manage: BoardCreate,
 		usesLevel2: func(o *boardpb.BoardCreate) bool { return setsRetention(o.GetSettings()) },
+		usesLevel3: func(o *boardpb.BoardCreate) bool { return exceedsOldCap(o.GetSettings()) },
 		check:      func(o *boardpb.BoardCreate) *boardpb.Result { return checkSettings(o.Settings, false) }})
 	boardSetOp = boardOp(operation[*boardpb.BoardSet]{flags: recallsAll, manage: BoardSet, build: buildIndexes,
 		usesLevel2: func(o *boardpb.BoardSet) bool { return setsRetention(o.GetSettings()) },
+		usesLevel3: func(o *boardpb.BoardSet) bool { return exceedsOldCap(o.GetSettings()) },
 		check:      func(o *boardpb.BoardSet) *boardpb.Result { return checkSettings(o.Settings, true) },
 		jobName:    func(o *boardpb.BoardSet) string { return "the change of the namespaces of board " + o.Name },
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
@@ -62,26 +65,44 @@ func BoardCreate(s *state.State, c *boardpb.Command, o *boardpb.BoardCreate) *bo
 	case n >= state.MaxBoards:
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARDS, Got: uint64(n), Limit: state.MaxBoards}
 	}
-	if r := eventsFit(s, o.Name, o.Settings); r != nil {
+	settings := withDefaults(s, o.Settings)
+	if r := cmp.Or(eventsFit(s, o.Name, settings), boardFits(s, state.EmptyBoardMemory(settings))); r != nil {
 		return r
 	}
-	makeBoard(s, o.Name, c.Entropy, o.Settings)
+	makeBoard(s, o.Name, c.Entropy, settings)
 	x := s.BeginTxn(o.Name, c)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_BOARD_CREATE, Surface: boardpb.Surface_SURFACE_BOARD})
 	incarnation := x.Incarnation()
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Incarnation: incarnation, Rev: x.Commit()}
 }
 
-func makeBoard(s *state.State, name string, entropy uint64, settings *boardpb.BoardSettings) {
-	if len(settings.GetNamespaces()) == 0 {
-		given := settings
-		settings = state.DefaultSettings()
-		if given != nil {
-			table := settings.Namespaces
-			settings = proto.CloneOf(given)
-			settings.Namespaces = table
-		}
+// withDefaults completes the settings of a new board with those of the feature level.
+func withDefaults(s *state.State, given *boardpb.BoardSettings) *boardpb.BoardSettings {
+	defaults := state.NewBoardSettings(s.Cluster().Level)
+	if given == nil {
+		return defaults
 	}
+	settings := proto.CloneOf(given)
+	if len(settings.Namespaces) == 0 {
+		settings.Namespaces = defaults.Namespaces
+	}
+	settings.MaxValueBytes = cmp.Or(settings.MaxValueBytes, defaults.MaxValueBytes)
+	settings.MaxBoardBytes = cmp.Or(settings.MaxBoardBytes, defaults.MaxBoardBytes)
+	return settings
+}
+
+// resetToDefaults gives a limit that changes to 0 the default of a new board. One that was 0 before stays as it is.
+func resetToDefaults(s *state.State, settings, before *boardpb.BoardSettings) {
+	defaults := state.NewBoardSettings(s.Cluster().Level)
+	if before.MaxValueBytes != 0 {
+		settings.MaxValueBytes = cmp.Or(settings.MaxValueBytes, defaults.MaxValueBytes)
+	}
+	if before.MaxBoardBytes != 0 {
+		settings.MaxBoardBytes = cmp.Or(settings.MaxBoardBytes, defaults.MaxBoardBytes)
+	}
+}
+
+func makeBoard(s *state.State, name string, entropy uint64, settings *boardpb.BoardSettings) {
 	settings, schema, bad := s.Compile(settings)
 	if bad != nil {
 		panic("board: a table that Check passed does not compile: " + bad.Message)
@@ -111,7 +132,7 @@ func incarnationOf(entropy uint64) string { return fmt.Sprintf("b-%016x", entrop
 // FirstUse makes the default board when a command first writes to it.
 func FirstUse(s *state.State, c *boardpb.Command) {
 	if c.Board == state.DefaultBoard && !s.BoardExists(c.Board) {
-		makeBoard(s, c.Board, c.Entropy, nil)
+		makeBoard(s, c.Board, c.Entropy, withDefaults(s, nil))
 	}
 }
 
@@ -136,6 +157,7 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 	if len(settings.Namespaces) == 0 {
 		settings.Namespaces = x.Settings().Namespaces
 	}
+	resetToDefaults(s, settings, x.Settings())
 	schema, bad := state.CompileSchema(settings.Namespaces)
 	if bad != nil {
 		return bad

@@ -2,6 +2,7 @@ package board
 
 import (
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -113,7 +114,18 @@ func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) 
 			addCounts(counts, x.Counts(space))
 		}
 	}
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next, Namespace: readyBelow(x, pattern)}
+}
+
+// readyBelow names the namespace of the keys nested below a pattern of one level, if items are ready in it.
+func readyBelow(x *state.Txn, pattern string) string {
+	for _, space := range x.Schema().Spaces() {
+		if flat, nested := strings.CutSuffix(space.Pattern.String(), "/**"); nested && flat == pattern && strings.HasSuffix(flat, "/*") &&
+			x.AtLevel(state.Level3) && x.Counts(space).Ready > 0 {
+			return space.Pattern.String()
+		}
+	}
+	return ""
 }
 
 // queue is the queues of several namespaces as one, in the order of their positions,

@@ -37,7 +37,11 @@ func RestorePart(s *state.State, c *boardpb.Command, o *boardpb.RestorePart) *bo
 		return notThatFar(o.Restore, last)
 	}
 	total := last.GetTotal() + uint64(len(o.Data))
-	if total > state.MaxRestoreBytes {
+	if memory := s.MemoryUsed() + uint64(len(o.Data)); s.AtLevel(state.Level3) && memory > s.MemoryCeiling() {
+		dropParts(s, c)
+		return overBudget(s.Cluster(), "", memory)
+	}
+	if !s.AtLevel(state.Level3) && total > state.MaxRestoreBytes {
 		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "restore", Got: total, Limit: state.MaxRestoreBytes,
 			Message: fmt.Sprintf("a board of %d bytes or more, the limit of one restore is %d", total, state.MaxRestoreBytes),
 			Hint:    "compact the board before it is saved"}
@@ -86,16 +90,24 @@ func BoardRestore(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *
 	} else {
 		r = buildRestored(s, c, o)
 	}
-	if r.Outcome == boardpb.Outcome_OUTCOME_OK {
-		x := s.BeginTxn(state.ClusterBoard, c)
-		x.DropParts()
-		x.Commit()
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK || r.Field == boardpb.FieldMemoryBudget {
+		dropParts(s, c)
 	}
 	return r
 }
 
+// dropParts frees the memory of a restore that has ended, or that the budget has no room for.
+func dropParts(s *state.State, c *boardpb.Command) {
+	x := s.BeginTxn(state.ClusterBoard, c)
+	x.DropParts()
+	x.Commit()
+}
+
 func buildRestored(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *boardpb.Result {
 	if err := s.Restore(o.Name, incarnationOf(c.Entropy), o.Rev, o.Digest); err != nil {
+		if over := new(state.BudgetError); errors.As(err, &over) {
+			return overBudget(s.Cluster(), "", over.Memory)
+		}
 		if errors.Is(err, state.ErrLevel) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err),
 				Hint: "upgrade all nodes first; raftboard status shows which ones hold the level back"}

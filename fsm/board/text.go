@@ -278,6 +278,9 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_LIMIT_LEASES:
 		return fmt.Sprintf("the loop holds %d leases, at most %d", r.Got, r.Limit), "finish some, or open another loop"
 	case boardpb.Code_CODE_LIMIT_BOARD_BYTES:
+		if r.Field == boardpb.FieldMemoryBudget {
+			return explainBudget(r)
+		}
 		return fmt.Sprintf("the board is full: %d bytes, at most %d", r.Got, r.Limit), hintFull
 	case boardpb.Code_CODE_COMPACTED:
 		return explainCompacted(r)

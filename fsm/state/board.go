@@ -34,6 +34,8 @@ type board struct {
 	sum     Sum // of all of these
 	counted Sum // of the head, as it is in the state's sum
 	isStale bool
+	retried int    // states of leases that cost retryMemory
+	memory  uint64 // its price, as it is in the state's total
 
 	counts    []*boardpb.NamespaceCounts // by namespace; Views hold them, see count
 	uncounted []bool                     // by namespace: nobody was shown its counts yet; nil: all were shown
@@ -234,9 +236,11 @@ func (b *board) recount() {
 		return true
 	})
 	l := new(boardpb.Lease)
+	b.retried = 0
 	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		rec := r.newest()
 		rec.now.readLease(l)
+		b.retried += retriedStates(rec, l)
 		followStates(b, stateOf{ofLease, key}, nil, rec)
 		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
 		b.indexItem(l, rec.now)

@@ -138,6 +138,7 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 		x.s.rememberLease(b, l)
 		b.indexItem(l, next.now)
 	}
+	b.retried += retriedStates(next, l) - retriedStates(rec, old)
 	b.followNeeds(key, old, l)
 	b.followNames(key, old, l)
 	followStates(b, stateOf{ofLease, key}, rec, next)
@@ -335,6 +336,9 @@ func (x *Txn) appendEvent(ev *boardpb.Event) {
 	log, most, trimmed := &b.changes, changes, &x.head.trimmedChange
 	if IsNote(ev.Kind) {
 		log, most, trimmed, age = &b.notes, notes, &x.head.trimmedNote, math.MaxInt64 // of any age
+	}
+	if log.len() < most && x.s.atBudget() {
+		most = min(most, max(log.len(), eventsAtBudget))
 	}
 	x.account(Sum{}, log.append(&x.s.enc, b.name, ev))
 	for n := 0; n < 4 && log.len() > 1; n++ {

@@ -22,6 +22,7 @@ const (
 type eventLog struct {
 	blocks      []*eventBlock
 	first, next uint64
+	bytes       uint64 // of the texts of its events
 }
 
 type eventBlock struct {
@@ -86,6 +87,7 @@ func (l *eventLog) append(e *encoder, board string, ev *boardpb.Event) Sum {
 	b := l.blocks[n-1]
 	b.put[at] = eventPut{ev.Rev, ev.Sub, b.write(at, e.written()), ev.TMs, sum}
 	l.next++
+	l.bytes += uint64(len(e.written()))
 	return sum
 }
 
@@ -140,6 +142,7 @@ func (l *eventLog) oldest() (rev uint64, tMs int64) {
 func (l *eventLog) dropFirst() (rev uint64, sum Sum) {
 	b := l.block(l.first)
 	put := b.put[l.first%blockSize]
+	l.bytes -= uint64(len(b.textAt(l.first % blockSize)))
 	l.first++
 	if l.first == b.base+blockSize {
 		l.blocks = slices.Clone(l.blocks[1:]) // or the array would keep the block

@@ -28,6 +28,7 @@ func (s *State) Derived() []string {
 		}
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.holdings.Scan(func(h string) bool { put("holding %q", h); return true })
+		put("memory %d", b.memory)
 		b.old.Scan(func(r replaced) bool { put("replaced %v", r); return true })
 		b.named.Scan(func(r replaced) bool { put("named %v", r); return true })
 		b.idle.Scan(func(ref string) bool { put("idle mark %q", ref); return true })

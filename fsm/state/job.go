@@ -146,6 +146,7 @@ func (s *State) Adopt(name string) {
 			s.DropBoard(name)
 		}
 		s.sum = s.sum.plus(b.sum).plus(b.counted)
+		s.memory += b.memory
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
 		s.SetCluster(func(c *boardpb.ClusterRecord) { c.Restores = max(c.Restores, scratch.cluster.Restores) })

@@ -3,6 +3,7 @@ package state
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -63,32 +64,38 @@ func partsDeadline(b *board, p *boardpb.RestorePart) Deadline {
 	return Deadline{p.TMs + RestoreIdleMs, b.name, DeadlineParts, ""}
 }
 
-// brought reads the records that the parts hold. Each is of the board name.
-func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err error) {
+// recordSource calls each for the records of a board, and stops at the first error.
+type recordSource func(each func(*boardpb.SnapshotRecord) error) error
+
+// brought reads the records that the parts hold, one at a time. Each is of the board name.
+func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) error {
 	var parts []io.Reader
 	var total int64
 	partTable.on(s.boards[ClusterBoard]).scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
 		parts, total = append(parts, bytes.NewReader(r.newest().Data)), total+int64(len(r.newest().Data))
 		return true
 	})
-	for in := bufio.NewReaderSize(io.MultiReader(parts...), 64<<10); ; {
+	in := bufio.NewReaderSize(io.MultiReader(parts...), 64<<10)
+	for n := 1; ; n++ {
 		next, _ := in.Peek(binary.MaxVarintLen64) // fewer bytes at the end
 		if len(next) == 0 {
-			return records, nil
+			return nil
 		}
 		size, _ := binary.Uvarint(next)
 		s.meter.spend(3 + int(min(size, MaxValueBytes))/bytesPerWork)
 		r := &boardpb.SnapshotRecord{}
 		if err := (protodelim.UnmarshalOptions{MaxSize: total}).UnmarshalFrom(in, r); err != nil {
-			return nil, fmt.Errorf("they end within record %d, or it is none", len(records)+1)
+			return fmt.Errorf("they end within record %d, or it is none", n)
 		}
 		if r.Board != name || r.GetHead() != nil && r.GetHead().Name != name || r.GetDigest() != nil || r.GetRestorePart() != nil || isOfJob(r) {
-			return nil, fmt.Errorf("record %d is not of board %s", len(records)+1, name)
+			return fmt.Errorf("record %d is not of board %s", n, name)
 		}
 		if !s.AtLevel(boardpb.MaxLevel) && RecordLevel(r) > max(s.cluster.Level, 1) { // an older node finds another digest, and refuses too
-			return nil, ErrLevel
+			return ErrLevel
 		}
-		records = append(records, r)
+		if err := each(r); err != nil {
+			return err
+		}
 	}
 }
 
@@ -99,11 +106,8 @@ func (s *State) brought(name string) (records []*boardpb.SnapshotRecord, err err
 // parts do not add up to the digest at the rev, nothing is made and the error says why. It costs
 // what the board holds, three times: an operator's act.
 func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) error {
-	records, err := s.brought(name)
-	if err != nil {
-		return err
-	}
-	saved, err := s.folded(name, records)
+	records := recordSource(func(each func(*boardpb.SnapshotRecord) error) error { return s.brought(name, each) })
+	saved, brought, err := s.folded(name, records)
 	if err != nil {
 		return err
 	}
@@ -112,18 +116,22 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	}
 	// Whoever wrote the file may have written anything. What is made of it must be what a node
 	// would write of it again, or the next snapshot would be refused by every node.
-	brought := len(records)
-	records = records[:0]
-	saved.Export(func(r *boardpb.SnapshotRecord) error { // which never fails by itself
+	exported := 0
+	_ = saved.Export(func(*boardpb.SnapshotRecord) error { // which never fails by itself
 		s.meter.spend(2)
-		records = append(records, r)
+		exported++
 		return nil
 	})
 	// A job loads them into a scratch State, so it needs this proof only if a record replaced another.
-	if !s.isScratch || len(records) != brought {
-		if again, err := s.folded(name, records); err != nil || again.Digest() != saved.Digest() {
+	proves := !s.isScratch || exported != brought
+	if proves {
+		if again, _, err := s.folded(name, saved.Export); err != nil || again.Digest() != saved.Digest() {
 			return errors.Join(errors.New("they are no board that a node would have saved"), err)
 		}
+	}
+	// Otherwise the parts are read a second time, so that the folded board is garbage while the new one grows.
+	if proves || !s.AtLevel(Level3) {
+		records = saved.Export
 	}
 	if changes, notes, _ := Retention(saved.settings); Hoards(saved.settings) && changes+notes > s.EventRoom(name) {
 		return fmt.Errorf("it is set to keep %d events, and the boards set above the default may keep %d together", changes+notes, uint64(MaxEvents))
@@ -135,12 +143,13 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 		c.Restores = min(max(c.Restores, saved.head.restores), math.MaxUint64/RestoredGenerations-1) + 1
 	})
 	loader := newLoader(s)
-	for _, r := range records {
-		if s.rebase(r) {
-			if err := loader.Load(r); err != nil {
-				panic("state: a record that was folded is refused: " + err.Error())
-			}
+	if err := records(func(r *boardpb.SnapshotRecord) error {
+		if !s.rebase(r) {
+			return nil
 		}
+		return loader.Load(r)
+	}); err != nil {
+		panic("state: a record that was folded is refused: " + err.Error())
 	}
 	loader.settle()
 	b := s.boards[name]
@@ -150,27 +159,33 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	return nil
 }
 
-// folded is the board that records add up to. Where they are so wrong that the fold panics, that
+// folded is the board that records add up to, and how many they were. Where they are so wrong that the fold panics, that
 // is an error: nothing of it is kept.
-func (s *State) folded(name string, records []*boardpb.SnapshotRecord) (b *Board, err error) {
+func (s *State) folded(name string, records recordSource) (b *Board, count int, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			b, err = nil, fmt.Errorf("they are no board: %v", p)
 		}
 	}()
 	fold := &Replay{newLoader(newState(new(garbage), s.meter))}
-	for _, r := range records {
+	if err := records(func(r *boardpb.SnapshotRecord) error {
 		if err := fold.Take(r); err != nil {
-			return nil, err
+			return err
 		}
+		if count++; count%1024 != 0 {
+			return nil
+		}
+		return s.restoreFits(fold.loader.s.boards[name]) // before it has taken the memory
+	}); err != nil {
+		return nil, count, err
 	}
 	if b, err = fold.Board(name); err == nil && b == nil {
 		err = errors.New("there is no head of the board among them")
 	}
 	if err == nil {
-		err = fold.Sound(name)
+		err = cmp.Or(fold.Sound(name), s.restoreFits(fold.loader.s.boards[name]))
 	}
-	return b, err
+	return b, count, err
 }
 
 // rebase changes a record from the time of the cluster it was saved in to this one's, which

@@ -10,6 +10,9 @@ import (
 // of files and of phases; lost history is said by one compaction event. The key that is about to be written keeps its numbers.
 // From feature level 3 on, the versions that items name stay.
 func (x *Txn) MakeRoom(key string, need uint64) bool {
+	if !x.FitsBudget(need) {
+		return false
+	}
 	limit := x.b.maxBytes()
 	full := func(uint64) bool { return x.head.liveBytes+need > limit }
 	if !full(0) {

@@ -300,7 +300,7 @@ func succeed[V dated](x *Txn, of stateOf, rec *states[V], was, now V) *states[V]
 		x.head.liveBytes += pastOverhead
 	}
 	lost := x.lostStates[of]
-	for n := len(next.past.versions); n > 0 && (lost > 0 || n >= x.b.leaseStates() || x.head.liveBytes > x.b.maxBytes()); n-- {
+	for n := len(next.past.versions); n > 0 && (lost > 0 || n >= x.b.leaseStates() || x.head.liveBytes > x.b.maxBytes() || n > statesAtBudget && x.s.atBudget()); n-- {
 		if lost > 0 {
 			lost--
 		} else {

@@ -17,6 +17,7 @@ type State struct {
 	boards  map[string]*board      // with "", which keeps the idempotency keys of cluster commands
 
 	applied, term uint64
+	memory        uint64 // what all boards count against the budget
 	deadlines     *schedule
 	delays        *schedule  // those of the kinds DeadlineDelay and DeadlineWait once more
 	digests       []digestAt // of the last entries, oldest first; Views share the array
@@ -177,6 +178,9 @@ func (s *State) Compile(settings *boardpb.BoardSettings) (*boardpb.BoardSettings
 	if proto.Equal(settings, usual.settings) && !planted.Bug("M18") { // which notes something of each table
 		return usual.settings, usual.schema, nil
 	}
+	if proto.Equal(settings, newBoardSettings) && !planted.Bug("M18") {
+		return newBoardSettings, newBoardSchema, nil
+	}
 	schema, bad := CompileSchema(settings.GetNamespaces())
 	return settings, schema, bad
 }
@@ -197,6 +201,7 @@ func (s *State) DropBoard(name string) {
 	s.Digest() // counts every stale head, this board's too
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
+	s.memory -= b.memory
 	s.deadlines.replace(name, nil)
 	s.delays.replace(name, nil)
 	for id := range b.wanted.ids {
@@ -210,6 +215,7 @@ func (s *State) DropBoard(name string) {
 func (s *State) touch(b *board) {
 	s.touched[b.name] = b
 	s.followRetention(b)
+	s.reprice(b)
 	if !b.isStale {
 		b.isStale = true
 		s.stale = append(s.stale, b)

@@ -14,6 +14,7 @@ import (
 // for any time: what it shows stays in memory while it is reachable.
 type View struct {
 	applied, term uint64
+	memory        uint64
 	cluster       *boardpb.ClusterRecord
 	boards        *btree.Map[string, *published]
 	digests       []digestAt // oldest first, by index
@@ -34,6 +35,7 @@ type published struct {
 	schema   *Schema
 	sum      Sum // of its records
 	settSum  Sum
+	memory   uint64
 
 	indexes  [maxTables]any // an Index for each table of the list
 	citing   *btree.Set[string]
@@ -49,7 +51,7 @@ type published struct {
 // Publish makes the View of the state now. Boards that no entry touched since the last
 // publication are shared with that one: it costs what was touched, however many boards there are.
 func (s *State) Publish(last *View) *View {
-	v := &View{applied: s.applied, term: s.term, cluster: s.cluster, digests: s.digests}
+	v := &View{applied: s.applied, term: s.term, memory: s.memory, cluster: s.cluster, digests: s.digests}
 	if last == nil {
 		maps.Copy(s.touched, s.boards)
 	}
@@ -78,7 +80,7 @@ func (b *board) publish(at uint64) *published {
 		name: b.name, at: at, head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
 		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
 		authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
-		statuses: b.statuses.publish(),
+		statuses: b.statuses.publish(), memory: b.memory,
 	}
 }
 
@@ -154,8 +156,9 @@ func (v *View) Board(name string) *Board {
 	}
 	if name == DefaultBoard {
 		p, _ := v.boards.Get(ClusterBoard) // empty but for idempotency keys, with the default table
-		return &Board{published: &published{name: name, at: p.at, settings: p.settings,
-			schema: p.schema, head: head{settingsVersion: 1}, counts: p.counts, current: &btree.Map[uint64, *orderBlock]{},
+		settings, schema, counts := v.unwrittenDefault(p)
+		return &Board{published: &published{name: name, at: p.at, settings: settings,
+			schema: schema, head: head{settingsVersion: 1}, counts: counts, current: &btree.Map[uint64, *orderBlock]{},
 			authors: &btree.Map[string, uint32]{}, citing: p.citing}, view: v, implicit: true}
 	}
 	return nil

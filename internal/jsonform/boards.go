@@ -19,6 +19,7 @@ func Board(b *wirepb.BoardRow) Object {
 	o.AddSet("incarnation", b.GetIncarnation())
 	o.AddSet("implicit", b.GetImplicit())
 	o.AddSet("closed_rev", b.GetClosedRev())
+	o.AddSet("memory_bytes", b.GetMemoryBytes())
 	return o
 }
 
@@ -32,6 +33,9 @@ func Description(board string, answer *wirepb.DescribeAnswer) Object {
 	o.AddSet("closed_rev", h.GetClosedRev())
 	o.AddSet("created_at", Time(h.GetCreatedWallMs()))
 	o.AddSet("digest", fmt.Sprintf("%x", answer.GetDigest()))
+	if room := answer.GetRoom(); room != nil {
+		o.Add("room", Room(room))
+	}
 	return append(o, Settings(EffectiveSettings(h.GetSettings()), answer.GetCounts())...)
 }
 

@@ -34,6 +34,9 @@ func Status(s *wirepb.StatusResponse) Object {
 	o.Add("level", s.GetCluster().GetLevel())
 	limited, unreachable := LevelHolders(s)
 	o.Add("level_held_by", append(append([]string{}, limited...), unreachable...))
+	if m := s.GetMemory(); m != nil {
+		o.Add("memory", MemoryBudget(m))
+	}
 	o.Add("nodes", nodes)
 	o.Add("boards", boards)
 	o.Add("leaderships", terms)
@@ -56,6 +59,7 @@ func Node(n *wirepb.NodeState) Object {
 		o.Add("digest", fmt.Sprintf("%x", n.GetDigest()))
 		o.Add("digest_index", n.GetDigestIndex())
 	}
+	o.AddSet("memory_bytes", n.GetMemoryBytes())
 	o.AddSet("note", n.GetNote())
 	return o
 }

@@ -121,6 +121,10 @@ var rules = []rule{
 
 	// Waits.
 	{after: "timeout", when: func(r refusal) bool { return r.Next > 0 && r.File == nil }, step: "retry", shell: "raftboard claim --next {key} --after {next}"},
+	{after: "timeout", when: func(r refusal) bool { return r.Counts != nil && r.Namespace != "" }, step: "other_work",
+		shell: "{key} is one level, and nested items are ready: raftboard claim --next {nested}",
+		http:  `{key} is one level, and nested items are ready: POST /claims with {"next":"{nested}"}`,
+		tool:  "Nested items are ready. To take one, call bb_claim with next {nested}"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Parked > 0 }, step: "ask_operator",
 		tool: "Tell your user: parked items, and those that need them, wait until somebody unparks them. To see why, call bb_claims with status parked"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Blocked == 0 }, step: "stop",
@@ -161,6 +165,8 @@ var rules = []rule{
 	// Keys that the board does not take.
 	{after: "undeclared_namespace", when: func(r refusal) bool { return ofPlainKey(r) && !strings.Contains(r.Key, "/") && r.mayDeclare(r.Key+"/") }, step: "choose_key",
 		shell: "raftboard schema shows the namespaces; the keys below {key} are {all_levels}"},
+	{after: "undeclared_namespace", when: func(r refusal) bool { return r.newNamespace() != "" }, step: "choose_key",
+		shell: "raftboard schema shows the namespaces, where * is one level and ** is all; an operator adds one with raftboard board settings {new_namespace}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return strings.Count(r.Key, "/") > 1 && r.mayDeclare(r.argument("{one_level}")) }, step: "choose_key",
 		shell: "raftboard schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all",
 		http:  "GET /schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all",
@@ -238,6 +244,8 @@ var rules = []rule{
 		shell: "wait, or let the cluster reach feature level 2 (raftboard status shows it), where the command line's keys do not pile up"},
 	{after: "rate_limited read_timeout slow_reader limit_in_flight limit_requests limit_waits limit_loops", step: "retry", tool: waitAWhile},
 	{after: "stopping", step: "stop", tool: "Stop writing and report to your user. To read what is there, " + look},
+	{after: "limit_board_bytes", when: field(boardpb.FieldMemoryBudget), step: "make_room",
+		http: "GET /v1/cluster shows which boards use it; save what you need, then remove finished items with POST /purge; an operator can raise it with PUT /v1/cluster/memory-budget"},
 	{after: "limit_board_bytes limit_boards too_many_conversations", step: "make_room"},
 	{step: "ask_operator", tool: askUser},
 }

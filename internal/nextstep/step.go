@@ -98,6 +98,10 @@ func (r refusal) argument(name string) string {
 		return strings.Split(r.Key, "/")[0] + "/*"
 	case "{all_levels}":
 		return strings.Split(r.Key, "/")[0] + "/**"
+	case "{nested}":
+		return r.Key + "*"
+	case "{new_namespace}":
+		return r.newNamespace()
 	case "{missing}":
 		return r.Missing[0]
 	case "{field}":

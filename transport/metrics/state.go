@@ -84,6 +84,11 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	o.gauge("raftboard_clock_seconds", "This node's wall clock, in seconds since 1970.", float64(now.Node.Wall().UnixMilli())/1000)
 	o.raft(now.Node.Status(), now.NameOf)
 	view := now.Node.View()
+	o.gauge("raftboard_memory_used_bytes", "What all boards count against the memory budget.", float64(view.MemoryUsed()))
+	if view.Cluster().Level >= fsmstate.Level3 {
+		o.gauge("raftboard_memory_budget_bytes", "The memory budget, beyond which new work is refused; from feature level 3 on.",
+			float64(fsmstate.BudgetOf(view.Cluster()).Bytes))
+	}
 	var rest totals
 	var fullest float64
 	for i, name := range view.BoardNames() {
@@ -138,7 +143,7 @@ func (o out) raft(s node.Status, nameOf func(string) string) {
 
 // totals are the numbers of one board, or of several.
 type totals struct {
-	keys, bytes, loops                         uint64
+	keys, bytes, memory, loops                 uint64
 	free, held, delayed, blocked, parked, done uint64
 	expired, rejected, crossReads, conflict    uint64
 	fullness                                   float64
@@ -147,7 +152,7 @@ type totals struct {
 func totalsOf(b *fsmstate.Board) totals {
 	head := b.Head()
 	c := head.GetCounters()
-	t := totals{keys: head.GetKeys(), bytes: head.GetLiveBytes(), expired: c.GetExpiries(), rejected: c.GetFenceRejections(),
+	t := totals{keys: head.GetKeys(), bytes: head.GetLiveBytes(), memory: b.Memory(), expired: c.GetExpiries(), rejected: c.GetFenceRejections(),
 		crossReads: c.GetCrossReads(), conflict: c.GetConflicts()}
 	if head.GetClosedRev() == 0 {
 		t.fullness = float64(t.bytes) / float64(cmp.Or(head.GetSettings().GetMaxBoardBytes(), fsmstate.DefaultBoardBytes))
@@ -168,12 +173,13 @@ func totalsOf(b *fsmstate.Board) totals {
 func (t *totals) add(b totals) {
 	t.keys, t.bytes, t.loops = t.keys+b.keys, t.bytes+b.bytes, t.loops+b.loops
 	t.free, t.held, t.delayed, t.parked, t.done = t.free+b.free, t.held+b.held, t.delayed+b.delayed, t.parked+b.parked, t.done+b.done
-	t.blocked += b.blocked
+	t.blocked, t.memory = t.blocked+b.blocked, t.memory+b.memory
 }
 
 func (o out) board(name string, t totals) {
 	o.gauge("raftboard_keys", "Keys that exist.", float64(t.keys), "board", name)
 	o.gauge("raftboard_state_bytes", "What counts toward the board's limit.", float64(t.bytes), "board", name)
+	o.gauge("raftboard_board_memory_bytes", "What the board counts against the memory budget.", float64(t.memory), "board", name)
 	o.gauge("raftboard_loops", "Loops that are alive.", float64(t.loops), "board", name)
 	for _, c := range []struct {
 		state string

@@ -3,6 +3,8 @@ package render
 import (
 	"fmt"
 	"time"
+
+	"raftboard/internal/units"
 )
 
 // Duration shows milliseconds in at most two units: "8m12s", "0m04s", "6d3h", "48ms".
@@ -23,17 +25,7 @@ func Duration(ms int64) string {
 }
 
 // Bytes shows a size in one binary unit: "812 B", "1.9 KiB", "14.2 MiB".
-func Bytes(n uint64) string {
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	value, units := float64(n)/1024, []string{"KiB", "MiB", "GiB", "TiB"}
-	i := 0
-	for value >= 1024 && i < len(units)-1 {
-		value, i = value/1024, i+1
-	}
-	return fmt.Sprintf("%.1f %s", value, units[i])
-}
+func Bytes(n uint64) string { return units.Size(n) }
 
 // Or returns s, or "-" for nothing: an empty cell would shift columns for awk.
 func Or(s string) string {

@@ -86,6 +86,13 @@ func checkJSON(body []byte) error {
 
 func isRaw(t reflect.Type) bool { return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 }
 
+// withUnits is a number that may also be written as a text with its unit.
+type withUnits interface{ Set(text string) error }
+
+func takesUnits(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[withUnits]())
+}
+
 // decodeJSON stores a valid JSON value in v. The path names it in a refusal, and is "" for the body.
 func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 	switch kind := v.Kind(); {
@@ -114,6 +121,12 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 			return badRequest(path, "send whole Unicode characters", "%s contains half of a surrogate pair", path)
 		}
 		return f.parse(path, text, v)
+	case takesUnits(v.Type()) && raw[0] == '"':
+		var text string
+		if err := cmp.Or(json.Unmarshal(raw, &text), v.Addr().Interface().(withUnits).Set(text)); err != nil {
+			return badRequest(path, "send a number, or a text with its unit", "%s: %.200v", path, err)
+		}
+		return nil
 	case kind == reflect.Bool && (raw[0] == 't' || raw[0] == 'f'), v.CanInt(), v.CanUint(), v.CanFloat():
 		return f.parse(path, string(raw), v)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"raftboard/internal/jsonform"
+	"raftboard/internal/units"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -12,16 +13,19 @@ func clusterRoutes() group {
 	return group{name: "cluster", about: "The nodes and their health.", routes: []route{
 		{method: "GET", path: "/v1/cluster", id: "getCluster", summary: "Show the leader, the nodes and any warnings",
 			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
-				level:int level_held_by:[string] nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]`},
+				level:int level_held_by:[string] memory?:MemoryBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]`},
 		{method: "POST", path: "/v1/cluster/step-down", id: "stepDown", summary: "Make the leader hand over to another node (operator)",
 			handler: handle(stepDown), answer: "outcome"},
+		{method: "PUT", path: "/v1/cluster/memory-budget", id: "setMemoryBudget", summary: "Set how much memory all boards together may take (operator)",
+			handler: handle(setMemoryBudget), answer: "Result"},
 	}, shapes: shapes{
-		"Leader":     "node_id name grpc_addr",
-		"Leadership": "term:int node_id time resumed:bool",
+		"MemoryBudget": "budget_bytes:int used_bytes:int reserve_bytes:int source smallest_node? smallest_node_bytes?:int safe_bytes?:int",
+		"Leader":       "node_id name grpc_addr",
+		"Leadership":   "term:int node_id time resumed:bool",
 		"Node": `name id role suffrage ready:bool grpc_addr raft_addr version term:int applied:int commit:int first_log:int last_log:int
 			snapshot_index:int last_contact_ms:int state_bytes:int log_bytes:int disk_free_bytes:int oldest_log_ms:int last_restore_ms:int
 			slowest_store_ms:int snapshots_sent:int uptime_ms:int watchers:int sessions:int admission_refused:int digest? digest_index?:int
-			note? max_level?:int`,
+			note? max_level?:int memory_bytes?:int`,
 	}}
 }
 
@@ -31,6 +35,12 @@ func getCluster(q *request, in *struct {
 	status, err := q.caller.Client.Cluster().Status(q.ctx, in.Local)
 	slices.SortFunc(status.GetNodes(), func(x, y *wirepb.NodeState) int { return strings.Compare(x.GetName(), y.GetName()) })
 	return jsonform.Status(status), err
+}
+
+func setMemoryBudget(q *request, in *struct {
+	Bytes units.Bytes `json:"budget_bytes" required:"true" doc:"A number, or a size such as 4GiB. With 0 the budget follows the member that has least memory."`
+}) (jsonform.Object, error) {
+	return written(q.caller.Client.Cluster().SetMemoryBudget(q.ctx, uint64(in.Bytes)))
 }
 
 func stepDown(q *request, in *struct {

@@ -18,6 +18,8 @@ func overviewRoutes() group {
 			handler: handle(getSchema), answer: "Settings"},
 		{method: "GET", path: onBoard + "/stats", id: "getStats", summary: "Read the board's counters",
 			handler: handle(getStats), answer: "Stats"},
+		{method: "GET", path: onBoard + "/stats/room", id: "getRoomUses", summary: "Show who uses the board's room; this reads the whole board",
+			handler: handle(getRoomUses), answer: "board rev:int bytes:int memory_bytes:int room_uses:[RoomUse]"},
 		{method: "GET", path: onBoard + "/prompt", id: "getPrompt", summary: "Get the instructions for an agent",
 			handler: handle(getPrompt), answer: "board text"},
 	}, shapes: shapes{
@@ -27,6 +29,7 @@ func overviewRoutes() group {
 			reads_dropped:int read_pairs:[ReadPair] newest_persistent_conflicts:[Event] advice:[string]`,
 		"NamespaceStats": `...Counts conflicts?:int reclaims?:int expiries?:int heard_afterwards?:int fence_rejections?:int samples?:int
 			p95_ms?:int default_lease_ms?:int`,
+		"RoomUse":  "principal namespace bytes:int records:int largest_key? largest_key_bytes?:int",
 		"ReadPair": "reader author reads:int",
 	}}
 }
@@ -73,6 +76,11 @@ func getStats(q *request, in *reading) (jsonform.Object, error) {
 		stats.Advice[i] = nextstep.Routes(advice)
 	}
 	return jsonform.Stats(q.board.Name(), read.Rev, stats), nil
+}
+
+func getRoomUses(q *request, in *reading) (jsonform.Object, error) {
+	stats, read, err := q.board.StatsWithRoom(q.ctx, q.readOptions(*in))
+	return jsonform.RoomUses(q.board.Name(), read.Rev, stats), err
 }
 
 type getPromptInput struct {

@@ -65,6 +65,6 @@ func getCounts(q *request, in *reading) (jsonform.Object, error) {
 	}
 	// The board's own clock stands still while nothing happens, so the time is the node's.
 	return jsonform.Obj("rev", read.Rev, "incarnation", head.GetIncarnation(), "time", jsonform.Time(time.Now().UnixMilli()),
-		"closed", head.GetClosedRev() > 0, "bytes", head.GetLiveBytes(), "max_bytes", settings.GetMaxBoardBytes(),
+		"closed", head.GetClosedRev() > 0, "bytes", head.GetLiveBytes(), "max_bytes", jsonform.LimitBytes(board),
 		"completes", head.GetCounters().GetCompletes(), "without", without, "queues", queues), nil
 }

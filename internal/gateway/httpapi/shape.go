@@ -104,6 +104,8 @@ func (f *field) schema(t reflect.Type) object {
 		return structSchema(f.members)
 	case t.Kind() == reflect.Bool:
 		return typeSchema("bool")
+	case takesUnits(t):
+		return typeSchema("int|string")
 	case zero.CanInt():
 		return typeSchema("int")
 	case zero.CanUint():

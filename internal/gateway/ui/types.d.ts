@@ -102,7 +102,8 @@ type Cluster = {
   level: number;
   leader?: { name: string };
   nodes: ClusterNode[];
-  boards: { board: string }[];
+  boards: { board: string; memory_bytes?: number }[];
+  memory?: { budget_bytes: number; used_bytes: number };
   warnings: string[];
   leaderships: { term: number; node_id: string; time: string; resumed: boolean }[];
 };

@@ -23,6 +23,7 @@ import (
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/peer"
+	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	"raftboard/transport/internal/service"
 	wirepb "raftboard/transport/pb"
@@ -216,7 +217,8 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 
 // Settings reads the settings of the cluster, and changes those that are named.
 func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
-	actor, err := f.privileged(ctx, request.GraceMs == nil)
+	changes := request.GraceMs != nil || request.MemoryBudgetBytes != nil
+	actor, err := f.privileged(ctx, !changes)
 	if err != nil {
 		return nil, err
 	}
@@ -224,10 +226,10 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	if n == nil {
 		return nil, refusal.StatusOf(f.Member.NoMember(), nil)
 	}
-	if request.GraceMs != nil {
+	if changes {
 		answer := f.Service.Apply(ctx, actor, &wirepb.ApplyRequest{Command: &boardpb.Command{
 			IdempotencyKey: request.IdempotencyKey,
-			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs}},
+			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs, MemoryBudgetBytes: request.MemoryBudgetBytes}},
 		}})
 		if err := refusal.StatusOf(answer.Result, answer.Leader); err != nil {
 			return nil, err
@@ -237,7 +239,7 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
-	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level}, nil
+	return &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view)}, nil
 }
 
 // Snapshot takes a snapshot of this node's state and streams it. Any node can, once it has caught up.

@@ -35,6 +35,7 @@ type Monitor struct {
 	Load    func() (sessions, watchers int64, refused uint64)
 	Exposed bool // auth is off and an address is not loopback
 	DataDir string
+	Memory  uint64 // that this process may use
 	HTTPURL string // where this node serves HTTP, or ""
 	Started time.Time
 
@@ -77,13 +78,15 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 	}
 	view := n.View()
 	answer.Cluster, answer.Boards = query.ShownCluster(view, actor), query.BoardRows(view, actor)
+	answer.Memory = query.MemoryBudget(view)
 	own := n.Status()
 	if local {
 		answer.Nodes = []*wirepb.NodeState{s.OwnState()}
 	} else {
 		answer.Nodes = s.AskStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
 		// These are faults of the cluster. They must not fail the check of a single node.
-		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards))
+		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
+			budgetWarnings(answer.Memory, answer.Boards))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes { // suffrage as this node knows it
@@ -171,6 +174,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		LogBytes:         dirBytes(filepath.Join(s.DataDir, "raft")),
 		DiskFreeBytes:    diskFree(s.DataDir),
 		AdmissionRefused: refused,
+		MemoryBytes:      s.Memory,
 	}
 	if err := s.Member.Ready(); err != nil {
 		state.Note = err.Error()

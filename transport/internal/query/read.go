@@ -142,10 +142,10 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 	case *wirepb.ReadRequest_Events:
 		return events(b, q.Events, answer)
 	case *wirepb.ReadRequest_Describe:
-		answer.Answer = &wirepb.ReadResponse_Describe{Describe: &wirepb.DescribeAnswer{Head: b.Head(), Counts: b.Counts(), Digest: digestOf(b),
+		answer.Answer = &wirepb.ReadResponse_Describe{Describe: &wirepb.DescribeAnswer{Head: b.Head(), Counts: b.Counts(), Digest: digestOf(b), Room: room(b),
 			Backlogs: board.BacklogsOf(b, state.Principal(actor))}}
 	case *wirepb.ReadRequest_Stats:
-		answer.Answer = &wirepb.ReadResponse_Stats{Stats: stats(b)}
+		answer.Answer = &wirepb.ReadResponse_Stats{Stats: stats(b, q.Stats)}
 	case *wirepb.ReadRequest_Members:
 		members(b, answer)
 	case *wirepb.ReadRequest_Content:
@@ -224,7 +224,7 @@ func diff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boa
 	return nil
 }
 
-func stats(b *state.Board) *wirepb.StatsAnswer {
+func stats(b *state.Board, q *wirepb.StatsQuery) *wirepb.StatsAnswer {
 	n := board.Stats(b)
 	var spaces []*wirepb.SpaceStats
 	for _, s := range n.Spaces {
@@ -232,7 +232,7 @@ func stats(b *state.Board) *wirepb.StatsAnswer {
 	}
 	return &wirepb.StatsAnswer{Counters: n.Counters, Namespaces: n.Namespaces, Keys: n.Keys, LoopsActive: n.LoopsActive,
 		LiveBytes: n.LiveBytes, OldestRev: n.OldestRev, PersistentConflicts: n.PersistentConflicts, Advice: n.Advice, Spaces: spaces,
-		ReadPairs: n.ReadPairs}
+		ReadPairs: n.ReadPairs, RoomUses: roomUses(b, q), MemoryBytes: b.Memory()}
 }
 
 func loopStatus(b *state.Board, q *wirepb.LoopQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -352,7 +352,7 @@ func BoardRows(view *state.View, actor *boardpb.Actor) []*wirepb.BoardRow {
 		head := b.Head()
 		rows = append(rows, &wirepb.BoardRow{Name: name, Rev: b.Rev(), Incarnation: b.Incarnation(), Keys: head.Keys, ClosedRev: head.ClosedRev,
 			LiveBytes: head.LiveBytes, Implicit: b.Implicit(), OldestRev: b.OldestRev(), OldestWhy: board.OldestWhy(b),
-			MaxBytes: cmp.Or(head.Settings.GetMaxBoardBytes(), state.DefaultBoardBytes)})
+			MaxBytes: cmp.Or(head.Settings.GetMaxBoardBytes(), state.DefaultBoardBytes), MemoryBytes: b.Memory()})
 	}
 	return rows
 }

@@ -17,6 +17,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/toolset"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/units"
 )
 
 type app struct {
@@ -60,7 +61,7 @@ func (f *schemaFile) applyFileRate() error {
 		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("file_rate (line %d) is a list of writes and seconds, at most %d, or null",
 			f.FileRate.Line, state.MaxFileWindowMs/1000), "file_rate: [60, 60]")
 	}
-	f.FileWrites, f.FileWindowMS = rate[0], rate[1]*1000
+	f.FileWrites, f.FileWindowMS = rate[0], units.Millis(rate[1]*1000)
 	return nil
 }
 
@@ -166,7 +167,7 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 			table := namespaceTable(settings, answer.GetCounts())
 			table.Title = fmt.Sprintf("BOARD %s   %s   rev %d   %s of %s   incarnation %s", a.g.Board, cli.StateWord(h.GetClosedRev()), h.GetRev(),
 				render.Bytes(h.GetLiveBytes()),
-				render.Bytes(settings.GetMaxBoardBytes()), render.Or(h.GetIncarnation()))
+				render.Bytes(jsonform.LimitBytes(answer)), render.Or(h.GetIncarnation()))
 			if h.GetExecution() != "" {
 				table.Title += "   execution " + h.GetExecution()
 			}
@@ -245,11 +246,14 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 	var schema string
 	c := cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change limits and namespaces of the board (operator)",
 		Long: "Names: " + settingNames() + ". 0 is the default.\n" +
+			"A name that ends in _bytes takes units such as 1MiB, and one that ends in _ms units such as 90s, 24h or 7d.\n" +
+			"'notes/**:mode=append' adds a namespace; PATTERN:writer, PATTERN:purpose and PATTERN:max_value_bytes describe one.\n" +
 			"without=files,phases leaves out what a board need not have: " + jsonform.EverySurface() + "; without= brings all back.\n" +
-			"keep_done, keep_done_ms, keep_results and max_attempts belong to leased namespaces: keep_done=1000 changes all of\n" +
-			"them, 'claims/*:keep_done=1000' one. With keep_done or keep_done_ms, older done items go with their results.\n" +
+			"keep_done, keep_done_ms, keep_results, max_attempts and lease_ms belong to leased namespaces: keep_done=1000 changes all of\n" +
+			"them, 'claims/*:keep_done=1000' one, and 'claims/**:keep_done=1000' those of nested keys too.\n" +
+			"With keep_done or keep_done_ms, older done items go with their results.\n" +
 			"--schema replaces namespaces and limits as a whole.",
-		Examples: [2]string{`raftboard board settings -b apollo`, `raftboard board settings -b apollo max_value_bytes=131072`},
+		Examples: [2]string{`raftboard board settings -b apollo`, `raftboard board settings -b apollo max_value_bytes=1MiB`},
 		Args:     cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			if schema != "" && len(args) > 0 {
@@ -271,6 +275,7 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 			if err := ChangeSettings(settings, args); err != nil {
 				return err
 			}
+			a.noteUnchangedTwins(settings, args)
 			return a.admin(ctx, "changed the settings of board "+a.g.Board, func(c *client.Client) (*boardpb.Result, error) {
 				return c.SetBoard(ctx, a.g.Board, settings, answer.GetHead().GetSettingsVersion())
 			})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -14,12 +15,19 @@ import (
 )
 
 func (a *app) statsCommand() *cobra.Command {
-	var members bool
+	var members, room bool
 	c := cli.Leaf(cli.Verb{Use: "stats", Short: "How the board is used: conflicts, reclaims, fence refusals, entries per namespace",
-		Long:     "With --members:\n" + membersLong,
+		Long: "--room shows who uses the board's room, by principal and namespace, and how to remove the largest use.\n" +
+			"With --members:\n" + membersLong,
 		Examples: [2]string{`raftboard stats --members`, `raftboard stats -o json | jq .conflict_rate`},
 		Args:     cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
+			if members && room {
+				return exitcode.Usagef("leave out one of them", "--members and --room exclude each other")
+			}
+			if room {
+				return a.printRoom(ctx)
+			}
 			if members {
 				return a.printMembers(ctx)
 			}
@@ -38,6 +46,7 @@ func (a *app) statsCommand() *cobra.Command {
 			return a.console.Out.Print(render.View{Object: render.From(o), Names: []string{a.g.Board}, Table: statsTable(s, read.Rev)})
 		}})
 	c.Flags().BoolVar(&members, "members", false, "what each member did with shared files, and what is missing in how it is run")
+	c.Flags().BoolVar(&room, "room", false, "who uses the board's room; the node reads the whole board for it")
 	return c
 }
 

@@ -2,11 +2,13 @@ package cli
 
 import (
 	"errors"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"raftboard/internal/units"
 )
 
 // roundUpDurations turns a duration flag below one millisecond into one millisecond, keeping its sign.
@@ -21,6 +23,37 @@ func roundUpDurations(flags *pflag.FlagSet) (err error) {
 		}
 	})
 	return err
+}
+
+// AllowDays lets every duration flag of a command, and of those below it, start with days, as in 1d12h.
+func AllowDays(cmd *cobra.Command) {
+	wrap := func(f *pflag.Flag) {
+		if _, wrapped := f.Value.(withDays); !wrapped && f.Value.Type() == "duration" {
+			f.Value = withDays{f.Value}
+		}
+	}
+	cmd.PersistentFlags().VisitAll(wrap)
+	cmd.Flags().VisitAll(wrap)
+	for _, below := range cmd.Commands() {
+		AllowDays(below)
+	}
+}
+
+type withDays struct{ pflag.Value }
+
+func (v withDays) Set(text string) error {
+	if d, err := units.ParseDuration(text); err == nil && strings.Contains(text, "d") {
+		text = d.String()
+	}
+	return v.Value.Set(text)
+}
+
+// withoutDays is the flag as it was declared. Only then does pflag leave a default of 0s out of the help.
+func withoutDays(f pflag.Flag) *pflag.Flag {
+	if v, wrapped := f.Value.(withDays); wrapped {
+		f.Value = v.Value
+	}
+	return &f
 }
 
 // GivenMs is a duration flag in milliseconds, or nil if it was not given. The board judges a given 0.
@@ -51,12 +84,7 @@ func (d *LongDuration) String() string {
 }
 
 func (d *LongDuration) Set(text string) error {
-	if before, rest, found := strings.Cut(text, "d"); found {
-		if days, err := strconv.ParseFloat(before, 64); err == nil {
-			text = strconv.FormatFloat(24*days, 'f', -1, 64) + "h" + rest
-		}
-	}
-	parsed, err := time.ParseDuration(text)
+	parsed, err := units.ParseDuration(text)
 	if err != nil || parsed < 0 {
 		return errors.New("write a duration such as 90s, 15m, 12h or 7d")
 	}

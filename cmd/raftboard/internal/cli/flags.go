@@ -78,7 +78,7 @@ func Usages(fs *pflag.FlagSet) string {
 	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
 	fs.VisitAll(func(f *pflag.Flag) {
 		if f.Annotations[foldNote] == nil {
-			shown.AddFlag(f)
+			shown.AddFlag(withoutDays(*f))
 		}
 	})
 	return shown.FlagUsages()

@@ -40,13 +40,14 @@ func StatusLine(r *boardpb.Result) string {
 }
 
 func BoardTable(rows []*wirepb.BoardRow) *render.Table {
-	t := &render.Table{Columns: render.Cols("BOARD", "REV", "KEYS", "SIZE", "STATE", "OLDEST REV", "+INCARNATION")}
+	t := &render.Table{Columns: render.Cols("BOARD", "REV", "KEYS", "SIZE", "STATE", "OLDEST REV", "+INCARNATION", "+MEMORY")}
 	for _, b := range rows {
 		oldest := Num(b.GetOldestRev())
 		if b.GetOldestWhy() != "" {
 			oldest += ": " + b.GetOldestWhy()
 		}
-		t.Row(b.GetName(), Num(b.GetRev()), Num(b.GetKeys()), render.Bytes(b.GetLiveBytes()), StateWord(b.GetClosedRev()), oldest, b.GetIncarnation())
+		t.Row(b.GetName(), Num(b.GetRev()), Num(b.GetKeys()), render.Bytes(b.GetLiveBytes()), StateWord(b.GetClosedRev()), oldest, b.GetIncarnation(),
+			render.Bytes(b.GetMemoryBytes()))
 	}
 	return t
 }

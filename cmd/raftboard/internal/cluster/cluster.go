@@ -146,6 +146,9 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 			return err
 		}
 	}
+	if m := s.GetMemory(); m != nil {
+		_, _ = fmt.Fprintln(w, memoryLine(m))
+	}
 	if len(s.GetBoards()) > 0 {
 		_, _ = fmt.Fprintln(w)
 		if err := a.console.Out.Print(render.View{Table: cli.BoardTable(s.GetBoards())}); err != nil {

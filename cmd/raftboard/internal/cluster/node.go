@@ -3,13 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/jsonform"
@@ -131,41 +128,4 @@ func (a *app) nodeStepDownCommand() *cobra.Command {
 		}})
 	c.Flags().StringVar(&to, "to", "", "to this node (default: the most up to date one)")
 	return c
-}
-
-func (a *app) nodeSettingsCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change settings of the cluster",
-		Long:     "grace=DURATION is how long after an election no lease ends.",
-		Examples: [2]string{`raftboard node settings`, `raftboard node settings grace=10s`},
-		Args:     cobra.ArbitraryArgs,
-		Run: func(ctx context.Context, args []string) error {
-			grace, err := parseGrace(args)
-			if err != nil {
-				return err
-			}
-			c, err := a.remote.Cluster(ctx)
-			if err != nil {
-				return err
-			}
-			s, err := c.Settings(ctx, grace)
-			if err != nil {
-				return cli.Refused(err)
-			}
-			o := render.Obj("grace_ms", s.GetGraceMs(), "level", s.GetLevel())
-			return a.console.Out.Print(render.View{Object: o, Names: []string{"grace"},
-				Text: fmt.Sprintf("grace=%v\nlevel=%d", time.Duration(s.GetGraceMs())*time.Millisecond, s.GetLevel())})
-		}})
-}
-
-func parseGrace(args []string) (*time.Duration, error) {
-	var grace *time.Duration
-	for _, arg := range args {
-		value, is := strings.CutPrefix(arg, "grace=")
-		d, err := time.ParseDuration(value)
-		if !is || err != nil {
-			return nil, exitcode.Usagef("grace=10s", "%q is not grace=DURATION", arg)
-		}
-		grace = &d
-	}
-	return grace, nil
 }

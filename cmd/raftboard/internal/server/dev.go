@@ -37,7 +37,8 @@ func (a *app) devCommand() *cobra.Command {
 	c.Flags().BoolVar(&cfg.RolesByName, "roles", false, rolesUsage)
 	declareHTTP(c.Flags(), &cfg, "by default "+defaultHTTPAddr+", or a free port with another --grpc-addr")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
-	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level")
+	declareMemory(c.Flags(), &cfg)
+	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level", "memory")
 	return c
 }
 

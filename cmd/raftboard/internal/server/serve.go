@@ -102,6 +102,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join without a vote")
 	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "shown by status; a node of another name is refused")
 	declareMaxFeatureLevel(fs, cfg)
+	declareMemory(fs, cfg)
 	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "token (callers bring a token or a certificate), off (callers state their names; with --roles, a name such as supervisor-2 has only that role)")
 	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "this node's certificate: speak TLS; needs --tls-key, and --tls-ca for whom to believe")
 	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the key of --tls-cert")
@@ -118,7 +119,8 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.Uint64Var(&cfg.TrailingLogs, "trailing-logs", 10240, "entries kept behind a snapshot, of 1 GiB at most")
 	fs.DurationVar(&cfg.SnapshotInterval, "snapshot-interval", 10*time.Second, "how often a snapshot is considered")
 	fs.DurationVar(&cfg.StoreTimeout, "store-timeout", 20*time.Second, "a call of the disk that lasts longer ends the process; below 0: none")
-	fs.Uint64Var(&f.minFree, "min-free-mib", 64, "no writes while less than this is free beside a snapshot's size")
+	f.minFree = 64
+	fs.Var((*mebibytes)(&f.minFree), "min-free-mib", "no writes while less than this is free beside a snapshot's size; MiB, or a size such as 2GiB")
 	fs.StringVar(&f.hooks, "hooks", "", "directory of your programs before-write and after-read: see docs/hooks.md")
 	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
 	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error")
@@ -249,7 +251,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if err := platform.CheckNodeSupport(); err != nil {
 		return err
 	}
-	largePages()
+	fitToMemory(&cfg)
 	signals := watchSignals(cfg.Logger) // before the start: a second signal ends that, too
 	defer signals.stop()
 	var err error

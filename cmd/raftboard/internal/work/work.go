@@ -27,9 +27,9 @@ type app struct {
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
-	return []*cobra.Command{a.postCommand(), a.workerCommand(), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
-		a.completeCommand(), a.failCommand(), a.claimsCommand(), a.reopenCommand(), a.unparkCommand(),
-		a.loopCommand(), a.runCommand(), a.resultsCommand(), a.purgeCommand()}
+	return []*cobra.Command{a.postCommand(), a.notingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
+		a.completeCommand(), a.failCommand(), a.notingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
+		a.loopCommand(), a.runCommand(), a.notingNested(a.resultsCommand()), a.notingNested(a.purgeCommand())}
 }
 
 // claimFlags are shared by claim and run.

@@ -36,6 +36,7 @@ export function ClusterScreen() {
       ${tile("Health", html`<span class="word">${cluster.health}</span>`, html`<small>${cluster.cluster_name && `${cluster.cluster_name} · `}Feature level ${cluster.level}</small>`)}
       ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term}</small>`)}
       ${tile("Can lose", plural(cluster.can_lose, "node"), html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
+      ${cluster.memory && tile("Memory budget", `${Math.floor((100 * cluster.memory.used_bytes) / cluster.memory.budget_bytes)} %`, html`<small>${bytes(cluster.memory.used_bytes)} of ${bytes(cluster.memory.budget_bytes)} used</small>`)}
     </div>
     ${
       !cluster.leader &&
@@ -54,6 +55,20 @@ export function ClusterScreen() {
         ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
       ]),
     )}
+    ${
+      cluster.memory &&
+      card(
+        "Largest boards",
+        table(
+          cluster.boards.toSorted((a, b) => (b.memory_bytes ?? 0) - (a.memory_bytes ?? 0)).slice(0, 5),
+          (row) => row.board,
+          [
+            ["Board", (row) => row.board, "name"],
+            ["Share of the memory budget", (row) => bytes(row.memory_bytes ?? 0), "number"],
+          ],
+        ),
+      )
+    }
     ${card(
       "Latest elections",
       table(

@@ -1,0 +1,125 @@
+package boards
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
+)
+
+// namespaceSetting is a number of a namespace that `board settings` changes without a schema file.
+type namespaceSetting struct {
+	name    string
+	anyMode bool // otherwise it belongs to leased namespaces
+	most    uint64
+	get     func(*boardpb.Namespace) uint64
+	set     func(*boardpb.Namespace, uint64)
+}
+
+func namespaceSettings() []namespaceSetting {
+	type ns = boardpb.Namespace
+	return []namespaceSetting{
+		{"keep_done", false, math.MaxUint32, func(s *ns) uint64 { return uint64(s.KeepDone) }, func(s *ns, n uint64) { s.KeepDone = uint32(n) }},
+		{"keep_done_ms", false, math.MaxInt64, func(s *ns) uint64 { return uint64(s.KeepDoneMs) }, func(s *ns, n uint64) { s.KeepDoneMs = int64(n) }},
+		{"keep_results", false, 1, func(s *ns) uint64 { return jsonform.FlagNumber(s.KeepResults) }, func(s *ns, n uint64) { s.KeepResults = n == 1 }},
+		{"max_attempts", false, math.MaxUint32, func(s *ns) uint64 { return uint64(s.MaxAttempts) }, func(s *ns, n uint64) { s.MaxAttempts = uint32(n) }},
+		{"lease_ms", false, math.MaxInt64, func(s *ns) uint64 { return uint64(s.LeaseMs) }, func(s *ns, n uint64) { s.LeaseMs = int64(n) }},
+		{"max_value_bytes", true, math.MaxUint64, func(s *ns) uint64 { return s.MaxValueBytes }, func(s *ns, n uint64) { s.MaxValueBytes = n }},
+	}
+}
+
+// changeNamespaces takes NAME for every leased namespace, or PATTERN:NAME for those that the pattern names.
+// It tells whether the name is that of such a setting.
+func changeNamespaces(s *boardpb.BoardSettings, target string, n uint64) (known bool, err error) {
+	pattern, name, some := strings.Cut(target, ":")
+	if !some {
+		pattern, name = "**", target
+	}
+	all := namespaceSettings()
+	i := slices.IndexFunc(all, func(q namespaceSetting) bool { return q.name == name })
+	if i < 0 || all[i].anyMode && !some { // that one is the board's own
+		return false, nil
+	}
+	if n > all[i].most {
+		return true, exitcode.Usagef(fmt.Sprintf("give at most %d", all[i].most), "%s=%d is too large", name, n)
+	}
+	changed := false
+	for _, ns := range s.GetNamespaces() {
+		if (all[i].anyMode || ns.GetMode() == boardpb.Mode_MODE_LEASED) && names(pattern, ns) {
+			all[i].set(ns, n)
+			changed = true
+		}
+	}
+	if changed {
+		return true, nil
+	}
+	kind := "leased namespace"
+	if all[i].anyMode {
+		kind = "namespace"
+	}
+	return true, exitcode.Usagef("raftboard schema lists the namespaces", "%q names no %s of this board", target, kind)
+}
+
+// names tells whether a pattern is that of a namespace, or ends with ** and covers it.
+func names(pattern string, ns *boardpb.Namespace) bool {
+	given, why := state.ParsePattern(pattern)
+	own, _ := state.ParsePattern(ns.GetPattern())
+	return pattern == ns.GetPattern() || why == "" && strings.HasSuffix(pattern, "**") && given.Covers(own)
+}
+
+// declareNamespace takes PATTERN:mode, PATTERN:writer and PATTERN:purpose. The mode adds the namespace if the
+// board lacks it. It tells whether the target is one of the three.
+func declareNamespace(s *boardpb.BoardSettings, target, value string) (known bool, err error) {
+	pattern, name, _ := strings.Cut(target, ":")
+	if name != "mode" && name != "writer" && name != "purpose" {
+		return false, nil
+	}
+	i := slices.IndexFunc(s.Namespaces, func(ns *boardpb.Namespace) bool { return ns.GetPattern() == pattern })
+	if i < 0 && name != "mode" {
+		return true, exitcode.Usagef(fmt.Sprintf("put '%s:mode=MODE' before it", pattern), "%q names no namespace of this board", target)
+	}
+	if i < 0 {
+		i, s.Namespaces = len(s.Namespaces), append(s.Namespaces, &boardpb.Namespace{Pattern: pattern})
+	}
+	switch ns := s.Namespaces[i]; name {
+	case "writer":
+		ns.Writer = value
+	case "purpose":
+		ns.Purpose = value
+	default:
+		if ns.Mode = boardpb.Mode(boardpb.Mode_value["MODE_"+strings.ToUpper(value)]); ns.Mode == boardpb.Mode_MODE_UNSPECIFIED {
+			return true, exitcode.Usagef("give append, owned, leased, single, shared or once", "%q is no mode", value)
+		}
+	}
+	return true, nil
+}
+
+// namespaceSettingLines lists the settings of namespaces that are on, as changeNamespaces takes them.
+func namespaceSettingLines(s *boardpb.BoardSettings) (lines []string) {
+	for _, ns := range s.GetNamespaces() {
+		for _, q := range namespaceSettings() {
+			if n := q.get(ns); n > 0 {
+				lines = append(lines, fmt.Sprintf("%s:%s=%d", ns.GetPattern(), q.name, n))
+			}
+		}
+	}
+	return lines
+}
+
+// noteUnchangedTwins says when a setting of claims/* leaves the nested items as they are.
+func (a *app) noteUnchangedTwins(s *boardpb.BoardSettings, args []string) {
+	for _, arg := range args {
+		pattern, setting, _ := strings.Cut(arg, ":")
+		name, _, _ := strings.Cut(setting, "=")
+		isNumber := slices.ContainsFunc(namespaceSettings(), func(q namespaceSetting) bool { return q.name == name })
+		hasTwin := slices.ContainsFunc(s.Namespaces, func(ns *boardpb.Namespace) bool { return ns.GetPattern() == pattern+"/**" })
+		if isNumber && hasTwin {
+			a.console.Warn("note: %s is one level, so nested keys keep their %s; '%s*:%s' changes both", pattern, name, pattern, setting)
+		}
+	}
+}

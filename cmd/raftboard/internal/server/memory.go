@@ -1,0 +1,56 @@
+package server
+
+import (
+	"os"
+	"runtime/debug"
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
+	"raftboard/transport"
+)
+
+// largePagesFrom is the least memory at which a node asks for large pages. They are not given back in
+// parts, so a smaller node could hold more than its limit.
+const largePagesFrom = 4 << 30
+
+// mebibytes is a flag that counts MiB, and also takes a size with its unit.
+type mebibytes uint64
+
+func (m *mebibytes) Type() string   { return "size" }
+func (m *mebibytes) String() string { return strconv.FormatUint(uint64(*m), 10) }
+
+func (m *mebibytes) Set(text string) error {
+	n, err := strconv.ParseUint(text, 0, 64)
+	if err != nil {
+		n, err = units.ParseSize(text)
+		n = n>>20 + min(n%(1<<20), 1)
+	}
+	*m = mebibytes(n)
+	return err
+}
+
+func declareMemory(fs *pflag.FlagSet, cfg *transport.Config) {
+	fs.Var((*units.Bytes)(&cfg.Memory), "memory", "what this node may use, as in 8GiB; 0: the machine's memory, or its cgroup's limit")
+}
+
+// fitToMemory finds out how much memory the node has, unless --memory says so, and makes the garbage collector
+// keep below that. Without a limit the heap would grow to twice the state between two collections.
+func fitToMemory(cfg *transport.Config) {
+	if cfg.Memory == 0 {
+		var err error
+		if cfg.Memory, err = platform.Memory(); err != nil {
+			cfg.Logger.Warn("the memory of this machine is not known, so the cluster's memory budget does not follow it",
+				"error", err, "hint", "give it with --memory")
+			return
+		}
+	}
+	if cfg.Memory >= largePagesFrom {
+		largePages()
+	}
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(int64(min(cfg.Memory, 1<<62) / 5 * 4)) // the rest is for the program's code and the kernel's buffers
+	}
+}

@@ -1,0 +1,19 @@
+package boardpb
+
+// From feature level 3 on, a new board that names no limits gets these.
+const (
+	NewBoardValueBytes = 512 << 10
+	WholeBudget        = 1 << 40 // as max_board_bytes: only the cluster's memory budget limits the board
+)
+
+// FieldMemoryBudget marks a refusal of the code limit_board_bytes that the cluster's memory budget decided,
+// and not the cap of the board. Its got and limit are bytes of memory.
+const FieldMemoryBudget = "memory_budget"
+
+// Where a memory budget comes from.
+const (
+	BudgetFromMemory     = "memory"   // it follows the member with the least memory
+	BudgetFromOperator   = "operator" // an operator has set it
+	BudgetFromUpgrade    = "upgrade"  // the cluster held more than that when it rose to feature level 3
+	BudgetFromAssumption = "assumed"  // no member has told its memory yet
+)

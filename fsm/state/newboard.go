@@ -1,0 +1,54 @@
+package state
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// constant: what a new board gets from feature level 3 on. Boards that keep these settings share them.
+var newBoardSettings, newBoardSchema = compileNewBoard()
+
+func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
+	settings := NewBoardSettings(Level3)
+	schema, bad := CompileSchema(settings.Namespaces)
+	if bad != nil {
+		panic("state: the table of new boards does not compile: " + bad.Message)
+	}
+	return settings, schema
+}
+
+// NewBoardSettings are the settings of a board that is made without any at a feature level.
+//
+// From level 3 on, each namespace of one level has a twin for the keys nested below it. The twins are
+// namespaces of their own, at the end of the table, so that a program which names claims/* or counts on its
+// place finds what it always found.
+func NewBoardSettings(level uint32) *boardpb.BoardSettings {
+	settings := DefaultSettings()
+	if level < Level3 {
+		return settings
+	}
+	settings.MaxValueBytes, settings.MaxBoardBytes = boardpb.NewBoardValueBytes, boardpb.WholeBudget
+	for _, flat := range settings.Namespaces {
+		if strings.HasSuffix(flat.Pattern, "/*") {
+			nested := proto.CloneOf(flat)
+			nested.Pattern, nested.Purpose = flat.Pattern+"/**", "as "+flat.Pattern+", with nested keys"
+			settings.Namespaces = append(settings.Namespaces, nested)
+		}
+	}
+	return settings
+}
+
+// unwrittenDefault is what "default" reads as before its first write.
+func (v *View) unwrittenDefault(cluster *published) (*boardpb.BoardSettings, *Schema, []*boardpb.NamespaceCounts) {
+	if v.cluster.Level < Level3 {
+		return cluster.settings, cluster.schema, cluster.counts
+	}
+	counts := make([]*boardpb.NamespaceCounts, len(newBoardSchema.spaces))
+	for i, space := range newBoardSchema.spaces {
+		counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
+	}
+	return newBoardSettings, newBoardSchema, counts
+}

@@ -1,0 +1,62 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// TranscriptUse stands for the messages of a board where a RoomUse names a namespace.
+const TranscriptUse = "transcript"
+
+// RoomUse is what one principal has written in one namespace, with the versions that are kept.
+type RoomUse struct {
+	Principal, Namespace string
+	Mode                 boardpb.Mode
+	Bytes, Records       uint64
+	LargestKey           string
+	LargestKeyBytes      uint64
+}
+
+// RoomUses says who uses the board's room, the largest use first. It reads every version and message.
+func (b *Board) RoomUses() []*RoomUse {
+	uses := map[[2]string]*RoomUse{}
+	count := func(principal, namespace string, bytes uint64) *RoomUse {
+		use := uses[[2]string{principal, namespace}]
+		if use == nil {
+			use = &RoomUse{Principal: strings.Clone(principal), Namespace: namespace}
+			uses[[2]string{use.Principal, namespace}] = use
+		}
+		use.Bytes, use.Records = use.Bytes+bytes, use.Records+1
+		return use
+	}
+	var e boardpb.Entry
+	entryTable.in(b.published).ascend("", b.at, func(key string, k *Key) bool {
+		space, ofKey := b.schema.Find(key), map[*RoomUse]uint64{}
+		namespace, mode := "", boardpb.Mode_MODE_UNSPECIFIED // the history of a deleted key may outlive its namespace
+		if space != nil {
+			namespace, mode = space.Pattern.String(), space.Mode
+		}
+		for _, version := range k.versions {
+			if version.readEntry(&e); !e.Deleted {
+				ofKey[count(e.Author, namespace, EntryBytes(&e))] += EntryBytes(&e)
+			}
+		}
+		for use, bytes := range ofKey {
+			if use.Mode = mode; bytes > use.LargestKeyBytes {
+				use.LargestKey, use.LargestKeyBytes = key, bytes
+			}
+		}
+		return true
+	})
+	messageTable.all(b.published, func(p *boardpb.Posted) bool {
+		count(messageEntry(p.Message).Author, TranscriptUse, MessageBytes(p))
+		return true
+	})
+	return slices.SortedFunc(maps.Values(uses), func(x, y *RoomUse) int {
+		return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), cmp.Compare(x.Principal, y.Principal), cmp.Compare(x.Namespace, y.Namespace))
+	})
+}

@@ -1,0 +1,63 @@
+package platform
+
+import (
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// cgroupLimit is the lowest memory limit of this process's cgroup and of those above it, in version 1 or 2.
+// It is 0 if there is none. root is the file system from /.
+func cgroupLimit(root fs.FS) (limit uint64) {
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // a kernel without cgroups has neither file
+	mounts, _ := fs.ReadFile(root, "proc/self/mountinfo")
+	for line := range strings.Lines(string(groups)) {
+		group := strings.SplitN(strings.TrimSpace(line), ":", 3) // number, controllers, path
+		if len(group) < 3 {
+			continue
+		}
+		kind, files := "cgroup2", []string{"memory.max", "memory.high"}
+		if hasMemory(group[1]) {
+			kind, files = "cgroup", []string{"memory.limit_in_bytes"}
+		} else if group[1] != "" {
+			continue
+		}
+		for _, dir := range cgroupDirs(string(mounts), kind, group[2]) {
+			for _, file := range files {
+				text, _ := fs.ReadFile(root, path.Join(".", dir, file)) // the top group has no limit
+				if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil && (limit == 0 || n < limit) {
+					limit = n
+				}
+			}
+		}
+	}
+	return limit
+}
+
+// cgroupDirs lists the directories of a group and of those above it, as far as they are mounted. A container
+// often sees only its own group, mounted as the top.
+func cgroupDirs(mountinfo, kind, group string) (dirs []string) {
+	for line := range strings.Lines(mountinfo) {
+		before, after, _ := strings.Cut(line, " - ")
+		mount, system := strings.Fields(before), strings.Fields(after)
+		if len(mount) < 5 || len(system) < 3 || system[0] != kind || kind == "cgroup" && !hasMemory(system[2]) {
+			continue
+		}
+		top, at := strings.TrimSuffix(mount[3], "/"), mount[4]
+		below, inside := strings.CutPrefix(group+"/", top+"/")
+		if !inside {
+			below = ""
+		}
+		for dir := path.Clean("/" + below); dir != "/"; dir = path.Dir(dir) {
+			dirs = append(dirs, at+dir)
+		}
+		dirs = append(dirs, at)
+	}
+	return dirs
+}
+
+func hasMemory(controllers string) bool {
+	return slices.Contains(strings.Split(controllers, ","), "memory")
+}
