@@ -250,7 +250,11 @@ func (s *script) command(toks []string) (r *boardpb.Result, logged bool, err err
 	if cmd.GetLead() != nil {
 		s.term++
 	}
-	if refused := Check(cmd); refused != nil {
+	refused := Check(cmd)
+	if refused == nil && s.main.View().Cluster().Level < state.Level3 {
+		refused = board.CheckOldCap(cmd) // as the leader does
+	}
+	if refused != nil {
 		return refused, false, s.refusedInApplyToo(cmd, refused)
 	}
 	r = s.apply(cmd)

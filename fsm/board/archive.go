@@ -76,7 +76,7 @@ func explainArchive(r *boardpb.Result) {
 		r.Hint = "keep what you saved, and run raftboard transcript archive again with a new file"
 	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && isMessage:
 		r.Hint = hintArchive + "; or " + r.Hint
-	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES:
+	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && r.Field != boardpb.FieldMemoryBudget:
 		r.Hint += "; or " + hintArchive
 	}
 }

@@ -125,6 +125,22 @@ groups:
           summary: A board has reached 80 % of its size limit. `raftboard status` names it.
           runbook_url: docs/queue.md#keeping-the-board-from-filling-up
 
+      - alert: RaftboardMemoryBudgetNearlyUsed
+        expr: max by (namespace, job) (raftboard_memory_used_bytes{job="raftboard"} / raftboard_memory_budget_bytes{job="raftboard"}) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The boards use 80 % of the memory budget. `raftboard status` names the largest.
+          runbook_url: docs/memory.md#making-room
+
+      - alert: RaftboardMemoryBudgetUsedUp
+        expr: max by (namespace, job) (raftboard_memory_used_bytes{job="raftboard"} / raftboard_memory_budget_bytes{job="raftboard"}) >= 0.98
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The memory budget is used up, so new work is refused. `raftboard status` names the largest board.
+          runbook_url: docs/memory.md#making-room
+
       - alert: RaftboardItemsParked
         expr: max by (namespace, job, board) (raftboard_claims{job="raftboard",state="parked"}) > 0
         for: 15m

@@ -196,6 +196,34 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'raftboard_memory_used_bytes{job="raftboard",instance="n1"}', values: 79x19 80x60}
+      - {series: 'raftboard_memory_budget_bytes{job="raftboard",instance="n1"}', values: 100x80}
+    alert_rule_test:
+      - {alertname: RaftboardMemoryBudgetNearlyUsed, eval_time: 24m}
+      - alertname: RaftboardMemoryBudgetNearlyUsed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: The boards use 80 % of the memory budget. `raftboard status` names the largest.
+              runbook_url: docs/memory.md#making-room
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_memory_used_bytes{job="raftboard",instance="n1"}', values: 97x19 98x60}
+      - {series: 'raftboard_memory_budget_bytes{job="raftboard",instance="n1"}', values: 100x80}
+    alert_rule_test:
+      - {alertname: RaftboardMemoryBudgetUsedUp, eval_time: 20m}
+      - alertname: RaftboardMemoryBudgetUsedUp
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard}
+            exp_annotations:
+              summary: The memory budget is used up, so new work is refused. `raftboard status` names the largest board.
+              runbook_url: docs/memory.md#making-room
+
+  - interval: 1m
+    input_series:
       - {series: 'raftboard_claims{job="raftboard",instance="n1",board="b",state="parked"}', values: 0x19 1x60}
       - {series: 'raftboard_claims{job="raftboard",instance="n1",board="b",state="free"}', values: 9x80}
     alert_rule_test:
