@@ -27,11 +27,12 @@ func queueRoutes() group {
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim]"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
-			handler: handle(listResults), answer: "rev:int results:[ItemResult] next? removed?:int removed_at_most?:int removed_incomplete?:bool"},
+			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
-		"ItemResult": "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool posted_pos?:int",
+		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int",
+		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool posted_pos?:int",
 	}}
 }
 
@@ -116,16 +117,29 @@ func getQueue(q *request, in *struct {
 func listResults(q *request, in *struct {
 	queuePattern
 	itemPage
+	Unfinished bool `query:"unfinished" doc:"Also list the items that are not done, in the member unfinished."`
 }) (jsonform.Object, error) {
-	page, read, err := q.board.ResultsPage(q.ctx, &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After}, q.readOptions(in.reading))
+	query := &wirepb.ResultsQuery{Pattern: in.Pattern, Limit: in.Limit, After: in.After, Unfinished: in.Unfinished}
+	page, read, err := q.board.ResultsPage(q.ctx, query, q.readOptions(in.reading))
 	if err != nil {
 		return nil, err
 	}
-	o := jsonform.Obj("rev", read.Rev, "results", jsonform.Each(page.Items, func(item *wirepb.ItemResult) jsonform.Object {
+	var done, unfinished []*wirepb.ItemResult
+	for _, item := range page.Items {
+		if item.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
+			done = append(done, item)
+		} else {
+			unfinished = append(unfinished, item)
+		}
+	}
+	o := jsonform.Obj("rev", read.Rev, "results", jsonform.Each(done, func(item *wirepb.ItemResult) jsonform.Object {
 		row := jsonform.ItemResult(item)
 		row.Add("posted_pos", item.PostedPos)
 		return row
 	}))
+	if in.Unfinished {
+		o.Add("unfinished", jsonform.Each(unfinished, jsonform.ItemWithStatus))
+	}
 	o.AddSet("next", page.Next)
 	return append(o, jsonform.Removed(page.Removed)...), nil
 }

@@ -111,3 +111,13 @@ func TestBulkActionsGoBeyondOnePage(t *testing.T) {
 		c.call(200, "POST /purge", `{"pattern":"claims/*"}`, "Idempotency-Key: k").want(first.body)
 	})
 }
+
+func TestResultsListTheUnfinishedItemsOnRequest(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":1},{"key":"claims/b","value":2},{"key":"claims/c","value":3,"needs":["claims/b"]}]}`)
+		c.call(200, "POST /claims/"+c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")+"/complete", `{"result":9}`)
+		c.call(200, "POST /claims/"+c.call(200, "POST /claims", `{"key":"claims/b"}`).text("lease")+"/fail", `{"reason":"no model","park":true}`)
+		c.call(200, "GET /results?pattern=claims/*&unfinished", "").want(`{"results":[{"key":"claims/a","result":9}],
+			"unfinished":[{"input":2,"status":"parked","reason":"~no model"},{"input":3,"status":"blocked","blocked_by":["claims/b"]}]}`)
+	})
+}
