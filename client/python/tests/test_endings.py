@@ -2,10 +2,12 @@
 
 import asyncio
 import signal
+import subprocess
 import sys
 import threading
 
 import pytest
+from cluster import Cluster
 
 import raftboard
 from raftboard import Item, LeaseLost
@@ -189,3 +191,62 @@ def test_an_unexpected_error_of_a_renewal_is_logged_and_tried_again(board, relay
         assert renewed.wait(60)
         lease.detach()
     assert "renewing the lease of claims/a failed unexpectedly" in caplog.text
+
+
+KILLED_WORKER = """
+import os
+board.work("claims/*", lambda lease: lease.input and os._exit(9), ttl=1, max_attempts=2, until_empty=True)
+"""
+
+
+def test_the_board_parks_an_item_that_kills_its_workers(board, start_script):
+    board.post_all([Item("claims/first", False), Item("claims/a", True)])
+    runs = [start_script(KILLED_WORKER).communicate(timeout=120)[1] for _ in range(3)]
+    assert "Stuck" in runs[-1]
+    assert (record(board)["status"], record(board)["attempts"]) == ("parked", 2)
+
+
+def test_below_level_3_the_worker_parks_an_item_itself(binary, tmp_path):
+    with (
+        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=2",)) as node,
+        node.operator() as board,
+    ):
+        board.post_all([Item("claims/a", 0), Item("claims/b", 1)])
+        with pytest.raises(raftboard.Error, match="not_active"), board.claim("claims/a", max_attempts=2):
+            pytest.fail("the limit would be ignored")
+        with pytest.raises(raftboard.Stuck):
+            board.work("claims/*", lambda lease: 1 / lease.input, until_empty=True, max_attempts=2, retry_after=0)
+        assert (record(board)["attempts"], record(board, "claims/b")["status"]) == (2, "done")
+
+
+CHILD = """
+import raftboard
+
+with raftboard.Board() as board, board.adopt() as lease:
+    if lease.key == "claims/a":
+        lease.complete(lease.input + 1)
+    elif lease.attempt == 1:
+        board.set(lease.key, "checkpoint", if_version=1, lease=lease.handle)
+        lease.fail("again", retry_after=0)
+    else:
+        board.append("facts/b", lease.previous[-1].reason, lease=lease.handle)
+        print(lease.input + board.get(lease.needs[0].result_ref).value)
+"""
+
+
+def test_a_program_under_the_command_work_connects_and_acts_under_its_lease(board, node, options, python_environment):
+    board.post_all([Item("claims/a", 1), Item("claims/b", 10, needs=["claims/a"])])
+    flags = [
+        f"--endpoints={node.grpc[0]}",
+        "-b",
+        options["board"],
+        "--timeout=60s",
+        "--until-empty",
+        "--max-attempts=2",
+    ]
+    command = [node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", CHILD]
+    subprocess.run(command, env=python_environment, check=True, timeout=120)
+    assert [item.result for item in board.results("claims/*")] == [2, 12]
+    assert board.get("facts/b").value == "again"
+    with pytest.raises(ValueError, match="RAFTBOARD_LEASE"), board.adopt():
+        pytest.fail("this process has no lease")

@@ -84,3 +84,9 @@ def test_items_are_posted_under_a_lease_only_while_it_is_held(board):
     with pytest.raises(raftboard.LeaseLost):
         board.post_all([Item("claims/late", 1)], lease=lease.handle)
     assert board.get("claims/late") is None
+
+
+def test_a_key_that_is_held_by_name_is_refused_and_posted_by_the_next_run(board):
+    with board.claim("claims/280"), pytest.raises(raftboard.Error, match="claims/280"):
+        board.post_all(rows(300))
+    assert board.post_all(rows(300)) == Posted(44, 256)

@@ -1,4 +1,5 @@
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -240,3 +241,24 @@ def test_threads_a_watch_a_lease_and_a_waiting_claim_survive_a_killed_leader(clu
     assert waiting.result() == "ok"
     assert sorted(versions) == [event.version for event in watching.result()] == list(range(1, 201))
     assert sorted(values(board, "facts/kill")) == list(range(200))
+
+
+def test_a_board_that_has_lost_acknowledged_writes_is_reported(binary, tmp_path):
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
+        first = board.append("facts/a", 0, idempotency_key="first")
+        node.kill(0)
+        shutil.copytree(tmp_path / "n0", tmp_path / "copy")
+        node.start(0)
+        for n in range(10):
+            board.append("facts/a", n)
+        assert board.append("facts/a", 0, idempotency_key="first").replayed
+        assert board.get("facts/a", at_rev=first.rev).value == 0
+        node.kill(0)
+        shutil.rmtree(tmp_path / "n0")
+        (tmp_path / "copy").rename(tmp_path / "n0")
+        node.start(0)
+        for call in lambda: board.get("facts/a"), lambda: board.append("facts/a", "after the loss"):
+            with pytest.raises(raftboard.Gone, match="lost acknowledged writes"):
+                call()
+        with node.operator() as fresh:
+            assert values(fresh, "facts/a") == [0]

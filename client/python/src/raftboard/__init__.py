@@ -21,6 +21,7 @@ from ._records import (
     Result,
     SharedFile,
 )
+from ._results import Removed
 from ._watch import AsyncWatch
 from ._worker import StopWork, Stuck, WorkSummary
 
@@ -55,6 +56,7 @@ __all__ = [
     "PhaseLock",
     "Posted",
     "RateLimited",
+    "Removed",
     "Result",
     "SharedFile",
     "Standing",

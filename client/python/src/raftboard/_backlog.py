@@ -32,11 +32,15 @@ class Item:
 
 @dataclass
 class Posted:
-    """What `post_all` did. `different` counts the existing items that have another value on the board."""
+    """What `post_all` did. `different` counts the existing items that have another value on the board.
+
+    `restored` counts the existing items that had lost their input below feature level 3, and got it back.
+    """
 
     posted: int = 0
     existing: int = 0
     different: int = 0
+    restored: int = 0
 
 
 def item_json(item: Item) -> Object:

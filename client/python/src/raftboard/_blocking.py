@@ -141,6 +141,7 @@ class Board(Client):
     claim_all = _enter(AsyncBoard.claim_all, _leases)
     adopt = _enter(AsyncBoard.adopt, Lease)
     results = _iterate(AsyncBoard.results)
+    removed = _call(AsyncBoard.removed)
     claims = _iterate(AsyncBoard.claims)
     counts = _call(AsyncBoard.counts)
 

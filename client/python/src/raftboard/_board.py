@@ -9,11 +9,12 @@ from ._keys import KeyCalls
 from ._phases import PhaseCalls
 from ._queue import QueueCalls
 from ._records import Object, encode
+from ._results import ResultCalls
 from ._session import Request
 from ._watch import AsyncWatch
 
 
-class AsyncBoard(KeyCalls, QueueCalls, PhaseCalls, AgentCalls, DeliberationCalls):
+class AsyncBoard(KeyCalls, QueueCalls, ResultCalls, PhaseCalls, AgentCalls, DeliberationCalls):
     """A board for asyncio. Any number of tasks and event loops may share one."""
 
     async def __aenter__(self) -> Self:

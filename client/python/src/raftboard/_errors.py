@@ -32,7 +32,7 @@ class Forbidden(Error):
 
 
 class Gone(Error):
-    """The revision was compacted, or the board was replaced."""
+    """The revision was compacted, or the board was replaced or has lost acknowledged writes."""
 
 
 class LeaseLost(Error):

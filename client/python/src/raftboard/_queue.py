@@ -14,7 +14,7 @@ from ._errors import Error
 from ._holding import AdoptedClaim, BorrowedClaim, Claim
 from ._inherited import inherited_grant
 from ._lease import AsyncLease
-from ._records import ItemResult, Object, Result, encode, millis
+from ._records import Object, Result, encode, millis
 from ._room import check_backlog
 from ._session import Request, get
 from ._worker import Flag, StopWork, Worker, WorkSummary
@@ -67,6 +67,7 @@ class QueueCalls(Client):
             total.posted += answer["posted"]
             total.existing += answer["existing"]
             total.different += answer["different"]
+            total.restored += answer.get("restored", 0)
         return total
 
     async def _post_batch(self, request: Request, wait: float) -> Object:
@@ -168,11 +169,6 @@ class QueueCalls(Client):
             return await result
 
         return await Worker(self, pattern, checked, ttl, until_empty, max_attempts, retry_after, stop).run(concurrency)
-
-    async def results(self, pattern: str) -> AsyncIterator[ItemResult]:
-        """Iterate over the done items, in the order of their keys."""
-        async for row in self._rows(get("results", pattern=pattern), "results"):
-            yield ItemResult.parse(row)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:
         """Iterate over the items in one state: held, free, parked or done."""

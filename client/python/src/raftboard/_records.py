@@ -139,7 +139,10 @@ class Event(Record):
 
 @dataclass(frozen=True, kw_only=True)
 class ItemResult(Record):
-    """A completed item."""
+    """An item with its result. Only one whose `status` is "done" has a result.
+
+    `result_withheld` says that the result is stored under a key outside your credential's scope.
+    """
 
     key: str
     input: Any
@@ -148,6 +151,9 @@ class ItemResult(Record):
     attempts: int
     input_gone: bool = False
     result_gone: bool = False
+    result_withheld: bool = False
+    status: str = "done"
+    reason: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)

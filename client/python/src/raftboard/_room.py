@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import AsyncIterator
-from contextlib import suppress
 
 from ._backlog import Backlog
 from ._client import Client
@@ -67,10 +66,13 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     # Items that exist need no room, and a full board drops old versions. Only the current ones are sure to stay.
     stays = 0
     leased = [_compile(namespace["pattern"]) for namespace in board["namespaces"] if namespace["mode"] == "leased"]
-    async for row in _listing(client):
-        stays += ENTRY_BYTES + len(row["key"]) + len(row["author"]) + row["bytes"]
-        stays += LEASE_BYTES * any(pattern.fullmatch(row["key"]) for pattern in leased)
-        sizes.pop(row["key"], None)
+    try:
+        async for row in _listing(client, board, backlog):
+            stays += ENTRY_BYTES + len(row["key"]) + len(row["author"]) + row["bytes"]
+            stays += LEASE_BYTES * any(pattern.fullmatch(row["key"]) for pattern in leased)
+            sizes.pop(row["key"], None)
+    except Forbidden:  # Any of the items may exist, so the list is compared with an empty board.
+        room = {"board_bytes": room["board_bytes"]}
     if not (shortage := _shortage(sizes, room, max(0, board["bytes"] - stays))):
         return _warn_if_tight(sizes, room)
     setting, need, left = shortage
@@ -89,9 +91,16 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     )
 
 
-async def _listing(client: Client) -> AsyncIterator[Object]:
-    with suppress(Forbidden):  # With a token for some keys only, the list is compared with an empty board.
-        async for row in client._rows(get("keys", pattern="**", limit=1000), "keys"):
+async def _listing(client: Client, board: Object, backlog: Backlog) -> AsyncIterator[Object]:
+    """List the whole board, or with a token for some keys only, the namespaces of the items."""
+    patterns = ["**"]
+    try:
+        await client._send(get("keys", pattern="**", limit=1))
+    except Forbidden:
+        declared = [namespace["pattern"] for namespace in board["namespaces"]]
+        patterns = [text for text in declared if any(map(_compile(text).fullmatch, backlog.value_bytes))]
+    for pattern in patterns:
+        async for row in client._rows(get("keys", pattern=pattern, limit=1000), "keys"):
             yield row
 
 

@@ -12,7 +12,7 @@ from weakref import WeakValueDictionary
 
 from ._config import Config, check_header, read_token
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
-from ._errors import Error, NotDone, NotFound, UnknownOutcome, refusal
+from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._http import ClientRefused, Node, NotANode, Response
 from ._lanes import Lane
 from ._records import Object, decode, encode, given
@@ -51,6 +51,10 @@ class Request:
     as_agent: bool = False
     renews: float = 0  # The duration of the lease that the request renews.
 
+    @property
+    def on_board(self) -> bool:
+        return not self.path.startswith("/")
+
 
 def get(path: str, /, **query: Any) -> Request:
     return Request("GET", path, query=query)
@@ -72,6 +76,8 @@ class Session:
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self.phases_read: dict[str, int] = {}
         self.holds: WeakValueDictionary[tuple[str, int], Hold] = WeakValueDictionary()  # By key and generation.
+        self._rev = 0  # The highest that an answer has shown.
+        self._went_back: Object | None = None
         self._has_loop = False
         self._parent_loop = ""
         self._nested_until = 0.0
@@ -85,18 +91,26 @@ class Session:
         """Return an answer or an outcome such as a conflict, and raise a refusal."""
         if len(request.body) > MAX_BODY_BYTES:  # A node would hang up, which looks like a lost answer.
             raise Error.make("too_large", f"the request is larger than {MAX_BODY_BYTES} bytes", "send less at once")
+        if self._went_back and request.on_board:
+            raise Gone(self._went_back)
         self._has_loop |= request.as_agent
         if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
             await self._nest()
-        began = now()
+        began, seen = now(), self._rev
         async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
             # Time in the queue counts only while the cluster answers nobody.
             deadline = max(began, self._answered) + self.config.timeout
             if request.method == "GET" or request.key is not None:
-                answer = await Call(self, request, request.key or "", deadline).run()
+                call = Call(self, request, request.key or "", deadline)
+                answer = await call.run()
             else:
-                answer = await self._send_in_lane(request, deadline)
+                lane = self._lanes.pop() if self._lanes else Lane()
+                call = Call(self, request, lane.next_key(), deadline)
+                answer = await self._run_in_lane(call, lane)
             self._answered = now()
+        self._rev = max(self._rev, call.rev)
+        if 0 < call.rev < seen and call.shows_present:
+            await self._check_rev(seen)
         if "code" in answer:
             raise refusal(answer)
         return answer
@@ -118,9 +132,24 @@ class Session:
             await open_loop(self.agent, self._parent_loop)
         self._nested_until = began + RENEST_TIME
 
-    async def _send_in_lane(self, request: Request, deadline: float) -> Object:
-        lane = self._lanes.pop() if self._lanes else Lane()
-        call = Call(self, request, lane.next_key(), deadline)
+    async def _check_rev(self, seen: int) -> None:
+        """Ask the board itself, because some answers rightly name an earlier revision."""
+        try:
+            board = await self.send(get(f"/v1/boards/{self.config.board}"))
+        except Error:  # The caller must still get its answer, and the next one is checked again.
+            return
+        if board["incarnation"] == self.incarnation and board["rev"] < seen:
+            self._went_back = {
+                "code": "reset",
+                "field": "rev",
+                "message": f"board {self.config.board} went back from rev {seen} to rev {board['rev']}: "
+                "the cluster has lost acknowledged writes",
+                "hint": "a node was probably started from an old copy of its data: "
+                "stop your workers, and follow docs/lost-writes.md",
+            }
+            raise Gone(self._went_back)
+
+    async def _run_in_lane(self, call: "Call", lane: Lane) -> Object:
         reusable = True
         try:
             return await call.run()
@@ -179,7 +208,9 @@ class Call:
         self.crowded = False
         self.causes: dict[Node, Exception] = {}
         self.wait_left = request.wait
-        self.on_board = not request.path.startswith("/")
+        self.on_board = request.on_board
+        self.rev = 0  # Of the answer, if it is about the session's incarnation of the board.
+        self.shows_present = False
         board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
         query = {name: str(v).lower() if isinstance(v, bool) else v for name, v in given(**request.query).items()}
         self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
@@ -260,6 +291,10 @@ class Call:
         self.crowded |= self.on_board and "raftboard-forget-lane" in response.headers
         if self.on_board and not self.session.incarnation:
             self.session.incarnation = response.headers.get("raftboard-incarnation", "")
+        if self.on_board and response.headers.get("raftboard-incarnation") == self.session.incarnation:
+            self.rev = int(response.headers.get("raftboard-rev", 0))
+            earlier = request.wait or any(map(request.query.get, ("at_rev", "cursor", "after_rev")))
+            self.shows_present = not (earlier or response.headers.keys() & {"idempotent-replayed", "raftboard-stale"})
         return answer
 
     def _misconfigured(self) -> bool:

@@ -1,0 +1,94 @@
+"""The results of a queue, and how many it no longer has."""
+
+import heapq
+import pickle
+from collections.abc import AsyncIterator
+from dataclasses import dataclass, replace
+from tempfile import SpooledTemporaryFile
+from typing import Literal
+
+from ._client import Client
+from ._engine import log
+from ._errors import Error
+from ._records import ItemResult, Object, Record
+from ._session import get
+
+SPOOL_BYTES = 16 << 20
+
+
+@dataclass(frozen=True, kw_only=True)
+class Removed(Record):
+    """How many items of a pattern `purge` and `keep_done` have removed. It is false if none are known.
+
+    The count is exact if the bounds are equal and it is not `incomplete`. Below feature level 3, nobody counts.
+    """
+
+    at_least: int
+    at_most: int
+    incomplete: bool
+
+    def __bool__(self) -> bool:
+        return self.at_most > 0 or self.incomplete
+
+    def __str__(self) -> str:
+        if self.incomplete:
+            return f"at least {self.at_least}" if self.at_least else "an unknown number"
+        return f"between {self.at_least} and {self.at_most}" if self.at_most > self.at_least else str(self.at_least)
+
+
+def _removed(page: Object) -> Removed:
+    count = page.get("removed", 0)
+    return Removed.parse(
+        {
+            "at_least": count,
+            "at_most": page.get("removed_at_most", count),
+            "incomplete": page.get("removed_incomplete", False),
+        }
+    )
+
+
+class ResultCalls(Client):
+    async def results(
+        self, pattern: str, *, order: Literal["key", "posted"] = "key", unfinished: bool = False
+    ) -> AsyncIterator[ItemResult]:
+        """Iterate over the done items, in the order of their keys or of their posting.
+
+        `unfinished` adds the other items, each with its `status` and `reason`. For the order of posting,
+        all rows are first read into a temporary file. A warning is logged if items were removed.
+        """
+        if order not in ("key", "posted"):
+            raise ValueError('order must be "key" or "posted"')
+        rows = self._result_rows(pattern, unfinished)
+        async for row in _as_posted(rows) if order == "posted" else rows:
+            yield ItemResult.parse(row)
+
+    async def removed(self, pattern: str) -> Removed:
+        """Count the items of a pattern that were removed, and so are missing from `results`."""
+        return _removed(await self._send(get("results", pattern=pattern, limit=1)))
+
+    async def _result_rows(self, pattern: str, unfinished: bool) -> AsyncIterator[Object]:
+        request, warned = get("results", pattern=pattern, unfinished=unfinished or None, limit=1000), False
+        while True:
+            page = await self._send(request)
+            if (removed := _removed(page)) and not warned:
+                log.warning("the results of %s lack items that purge or keep_done has removed: %s", pattern, removed)
+                warned = True
+            for row in heapq.merge(page["results"], page.get("unfinished", ()), key=lambda row: row["key"]):
+                yield row
+            if "next" not in page:
+                return
+            request = replace(request, query=request.query | {"after": page["next"]})
+
+
+async def _as_posted(rows: AsyncIterator[Object]) -> AsyncIterator[Object]:
+    """Sort on disk, since the results of a large queue need not fit in memory."""
+    with SpooledTemporaryFile(SPOOL_BYTES) as spool:
+        places = []
+        async for row in rows:
+            if "posted_pos" not in row:
+                raise Error.make("not_active", "this node does not tell the order of posting", "upgrade the nodes")
+            places.append((row["posted_pos"], spool.tell()))  # Equal positions stay in the order of keys.
+            pickle.dump(row, spool)
+        for _, offset in sorted(places):
+            spool.seek(offset)
+            yield pickle.load(spool)
