@@ -147,7 +147,18 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
 	}
 	r, err := a.remote.Apply(ctx, cmd)
+	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
+		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
+		again := &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}}
+		restored, failed := a.remote.Apply(ctx, again)
+		if e, is := errors.AsType[*exitcode.Refused](failed); failed == nil || is && e.Result.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
+			r, err = restored, failed
+		}
+	}
 	if err == nil {
+		if r.GetTally().GetRestored() > 0 {
+			a.console.Warn("note: %s was on the board and had lost its input, which it now has again", item.Key)
+		}
 		return a.console.PrintWrite("posted", cmd, r)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
