@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -80,26 +81,33 @@ func withRemoved(groups []*boardpb.RemovedGroup, key string) []*boardpb.RemovedG
 	return slices.Replace(groups, at, end, merged)
 }
 
-// closestPair is an empty group for the two neighbours that have most in common. Keys that differ only
-// in their last segment go first, so that namespaces stay apart.
+// closestPair is an empty group for the two neighbours that patterns are least likely to tell apart.
 func closestPair(groups []*boardpb.RemovedGroup) *boardpb.RemovedGroup {
-	best := &boardpb.RemovedGroup{}
-	bestOpen, bestShared := MaxKeySegments+1, 0
+	best, least := &boardpb.RemovedGroup{}, [3]int{MaxKeySegments + 1}
 	for i, g := range groups[1:] {
 		if groups[i].Segments != g.Segments {
 			continue
 		}
-		n := 0
-		for n < min(len(g.Prefix), len(groups[i].Prefix)) && g.Prefix[n] == groups[i].Prefix[n] {
-			n++
-		}
-		prefix := g.Prefix[:n]
-		open, shared := int(g.Segments)-strings.Count(prefix, "/"), n-strings.LastIndexByte(prefix, '/')
-		if open < bestOpen || open == bestOpen && shared > bestShared {
-			best.Segments, best.Prefix, bestOpen, bestShared = g.Segments, prefix, open, shared
+		if prefix, loss := lossOfMerging(groups[i], g); slices.Compare(loss[:], least[:]) < 0 {
+			best.Segments, best.Prefix, least = g.Segments, prefix, loss
 		}
 	}
 	return best
+}
+
+// lossOfMerging ranks a merge. It keeps namespaces apart for as long as it can, and then families of keys
+// such as run1-… and run2-…, large ones longer than small ones.
+func lossOfMerging(a, b *boardpb.RemovedGroup) (prefix string, loss [3]int) {
+	n := 0
+	for n < min(len(a.Prefix), len(b.Prefix)) && a.Prefix[n] == b.Prefix[n] {
+		n++
+	}
+	prefix = a.Prefix[:n]
+	openSegments := int(a.Segments) - strings.Count(prefix, "/")
+	if strings.ContainsAny(a.Prefix[n:], "-_.") || strings.ContainsAny(b.Prefix[n:], "-_.") {
+		return prefix, [3]int{openSegments, 1, int(min(a.Count+b.Count, math.MaxInt32))}
+	}
+	return prefix, [3]int{openSegments, 0, strings.LastIndexByte(prefix, '/') - n}
 }
 
 // groupPattern matches every key that a group may have counted.
