@@ -31,6 +31,8 @@ var rules = []rule{
 	// Conflicts.
 	{after: "conflict forbidden", when: field("once"), step: "leave_it",
 		http: "it is written once, so leave it as it is", tool: "Leave it as it is; to see it, call bb_read"},
+	{after: "conflict", when: field("posted"), step: "choose_key", http: "choose another key, or look at the item: GET /keys/{key}",
+		tool: "New work needs a new key. To see this one, call bb_read"},
 	{after: "conflict", when: field("hook"), step: "retry"},
 	{after: "conflict", when: field("token"), step: "look",
 		shell: "raftboard transcript delta shows what is new to you since", http: "GET /transcript/delta shows what is new to you since"},
@@ -63,6 +65,8 @@ var rules = []rule{
 	// Locks and claims.
 	{after: "held", when: func(r refusal) bool { return r.RetryAfterMs > 0 }, step: "retry",
 		shell: "try again in {seconds} s", http: "try again in {seconds} s", tool: waitAWhile},
+	{after: "held", when: field("no_item"), step: "wait", http: "post again when it is released, or choose another key",
+		tool: "Choose another key, or wait until it is released and " + again},
 	{after: "held", when: both(ofPhase, heldByCaller), step: "use_own_loop",
 		shell: "you hold it: add --loop {holder_loop}", http: "you hold it: add ?loop={holder_loop}"},
 	{after: "held", when: ofPhase, step: "other_work", shell: "raftboard phase list shows who holds it; try again when the time is up"},
@@ -156,6 +160,7 @@ var rules = []rule{
 		shell: "to change it, its owner or a supervisor reopens it first: raftboard phase reopen {id}",
 		http:  "to change it, its owner or a supervisor reopens it first: POST /phases/{id}/reopen",
 		tool:  "It is completed. If it is yours and must change, call phase_lock with action reopen"},
+	{after: "wrong_state", when: field("needed_result"), step: "leave_it", tool: "Leave it until those items are done; to see them, call bb_claims"},
 	{after: "wrong_state", when: func(r refusal) bool { return ofPlainKey(r) && r.Field != "full" && r.Field != "stored" }, step: "look",
 		shell: "raftboard why {key} shows its state"},
 	{after: "compacted", when: verb("watch"), step: "look", shell: "--from snapshot shows what is there now, and then every change"},

@@ -26,7 +26,7 @@ func TestEveryRuleNamesKnownRefusalsAndArguments(t *testing.T) {
 }
 
 func TestNoRefusalOverHTTPNamesACommand(t *testing.T) {
-	for _, field := range []string{"", "owner", "members", "parked", "blocked", "full", "phases", "inputs", "parent", "credential c"} {
+	for _, field := range []string{"", "owner", "members", "parked", "blocked", "full", "phases", "inputs", "parent", "credential c", "posted", "no_item", "input", "needed_result"} {
 		for _, key := range []string{"", "claims/a", "file:f-1", "phase:p", "msg:1"} {
 			var results []*boardpb.Result
 			for code := range boardpb.Code_name {
