@@ -91,6 +91,7 @@ func (e *encoder) claim(o *boardpb.Claim) {
 	e.textsField(4, o.Keys)
 	e.signedField(5, o.WaitMs)
 	e.signedField(6, o.ConfirmMs)
+	e.numberField(7, uint64(o.MaxAttempts))
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {
@@ -116,6 +117,7 @@ func (e *encoder) claimNext(o *boardpb.ClaimNext) {
 	e.numberField(3, o.After)
 	e.signedField(4, o.WaitMs)
 	e.signedField(5, o.ConfirmMs)
+	e.numberField(6, uint64(o.MaxAttempts))
 }
 
 // A field is written with its number, if it is set.
