@@ -12,12 +12,16 @@ import (
 	"raftboard/transport/clustertest"
 )
 
+func oneNodeAtLevel(t *testing.T, level uint32) *clustertest.Cluster {
+	cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }})
+	cluster.Eventually("the level has risen", func() bool { return cluster.Members[0].Server.Node().View().Cluster().Level == level })
+	return cluster
+}
+
 // twoWaitsOfOneLoop releases a key for which two claims of one loop wait.
-func twoWaitsOfOneLoop(t *testing.T, level uint32) (cluster *clustertest.Cluster, c *client.Client, first, second <-chan waited) {
-	cluster = clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }})
-	ctx := background(t)
-	c = dial(t, cluster, "w1", cluster.Addrs()...)
-	time.Sleep(5 * time.Second) // the level rises
+func twoWaitsOfOneLoop(t *testing.T, level uint32) (cluster *clustertest.Cluster, first, second <-chan waited) {
+	cluster = oneNodeAtLevel(t, level)
+	ctx, c := background(t), dial(t, cluster, "w1", cluster.Addrs()...)
 	holder, waiter := openLoop(t, c, client.LoopOptions{}), openLoop(t, c, client.LoopOptions{})
 	held := claim(t, ctx, holder, "claims/x", time.Minute)
 	first = waitFor(ctx, keyed(waiter, "claims/x"), 8*time.Second)
@@ -26,12 +30,12 @@ func twoWaitsOfOneLoop(t *testing.T, level uint32) (cluster *clustertest.Cluster
 	time.Sleep(time.Second)
 	res, err := held.Release(ctx)
 	ok(t, "release", res, err)
-	return cluster, c, first, second
+	return cluster, first, second
 }
 
 func TestTwoWaitingClaimsOfOneLoopShareTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, _, first, second := twoWaitsOfOneLoop(t, 3)
+		_, first, second := twoWaitsOfOneLoop(t, 3)
 		if a, b := <-first, <-second; a.lease == nil || a.lease != b.lease || b.after > 2*time.Second {
 			t.Errorf("the first got %v, %v, and the second %v, %v after %v", a.res, a.err, b.res, b.err, b.after)
 		}
@@ -40,7 +44,7 @@ func TestTwoWaitingClaimsOfOneLoopShareTheLease(t *testing.T) {
 
 func TestAWaitThatStaysOverdueAtLevel2DoesNotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster, _, _, second := twoWaitsOfOneLoop(t, 2)
+		cluster, _, second := twoWaitsOfOneLoop(t, 2)
 		time.Sleep(10 * time.Second)
 		node := cluster.Members[0].Server.Node()
 		before := node.View().Applied()
@@ -52,21 +56,23 @@ func TestAWaitThatStaysOverdueAtLevel2DoesNotFloodTheLog(t *testing.T) {
 }
 
 func TestAClaimThatWaitsForAnItemIsRefusedWhenTheItemIsDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
-		ctx := background(t)
-		l := openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
-		other := openLoop(t, dial(t, cluster, "w2", cluster.Addrs()...), client.LoopOptions{})
-		res, err := l.Post(ctx, "claims/deploy", []byte("1"))
-		ok(t, "post", res, err)
-		held := claim(t, ctx, l, "claims/deploy", time.Minute)
-		waiting := waitFor(ctx, keyed(other, "claims/deploy"), time.Minute)
-		time.Sleep(5 * time.Second)
-		res, err = l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: "claims/deploy", Generation: held.Generation()}}})
-		ok(t, "delete", res, err)
-		if got := <-waiting; !errors.Is(got.err, client.ErrNotFound) || got.lease != nil {
-			t.Errorf("got %v, %v; want not_found", got.res, got.err)
-		}
-		claim(t, ctx, other, "claims/next", time.Minute) // the refusal is not taken for the end of the loop
-	})
+	for level := uint32(2); level <= 3; level++ {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, ctx := oneNodeAtLevel(t, level), background(t)
+			c := dial(t, cluster, "w1", cluster.Addrs()...)
+			l, other := openLoop(t, c, client.LoopOptions{}), openLoop(t, c, client.LoopOptions{})
+			items := []*boardpb.Item{{Key: "claims/test", Value: []byte("1")}, {Key: "claims/deploy", Value: []byte("1"), Needs: []string{"claims/test"}}}
+			res, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: items}}})
+			ok(t, "post", res, err)
+			waiting := waitFor(ctx, keyed(other, "claims/deploy"), time.Minute)
+			time.Sleep(5 * time.Second)
+			res, err = l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: "claims/deploy"}}})
+			ok(t, "delete", res, err)
+			if got := <-waiting; !errors.Is(got.err, client.ErrNotFound) || got.lease != nil {
+				t.Errorf("at level %d: %v, %v; want not_found", level, got.res, got.err)
+			}
+			claim(t, ctx, l, "claims/deploy", time.Minute)   // nobody holds it
+			claim(t, ctx, other, "claims/test", time.Minute) // the refusal is not taken for the end of the loop
+		})
+	}
 }

@@ -76,7 +76,7 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	if err != nil || wait == 0 || !passes(ans.result) {
 		return ans, err
 	}
-	until := time.Now().Add(wait)
+	first, until := ans.result, time.Now().Add(wait)
 	line, leave := l.b.lines.join(cmd)
 	defer leave()
 	limited := cmd.GetClaimNext() != nil // claims of a key keep their order of arrival as far as possible
@@ -86,10 +86,11 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 			line.onBoard.give()
 		}
 		if err != nil || !noRoomToWait(ans.result) {
-			return ans, err
+			return unlessDeleted(ctx, first, ans), err
 		}
 	}
-	return l.poll(ctx, work, cmd, line, until)
+	ans, err = l.poll(ctx, work, cmd, line, until)
+	return unlessDeleted(ctx, first, ans), err
 }
 
 func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait, confirm time.Duration) (answer, error) {

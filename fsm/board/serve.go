@@ -12,11 +12,11 @@ import (
 // first. It runs after the last operation of a command, in its commit. What GrantsPerCommit leaves is
 // returned: it belongs into commits of its own, with ServeRest, before anything else runs.
 func Serve(x *state.Txn) (rest []string) {
-	keys := x.ChangedLeases()
+	changed := x.ChangedLeases()
 	if x.AtLevel(state.Level3) {
-		keys = byUrgency(x, keys, mayEndAWait)
+		return ServeRest(x, byUrgency(slices.DeleteFunc(changed, func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) })))
 	}
-	return ServeRest(x, keys)
+	return serveFreeKeys(x, namesOf(changed, func(c state.ChangedLease) string { return c.Key }))
 }
 
 // ServeRest goes on with the keys that Serve left.
@@ -24,7 +24,7 @@ func ServeRest(x *state.Txn, keys []string) (rest []string) {
 	if !x.AtLevel(state.Level3) {
 		return serveFreeKeys(x, keys)
 	}
-	s := server{x: x, keys: keys}
+	s := server{x: x, patterns: x.PatternWaits(), keys: keys}
 	for len(s.keys) > 0 && s.serve(s.keys[0]) {
 		s.keys = s.keys[1:]
 	}
@@ -37,7 +37,7 @@ func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		return false
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
-		return x.FirstWaitMatching(key) != nil || x.AwaitedByName(key)
+		return x.AwaitedByPattern(key) || x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		return x.AwaitedByName(key) && x.LeaseBefore(key).GetGeneration() != l.Generation
 	}
@@ -46,16 +46,17 @@ func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 
 // server gives each waiting claim the answer that a new claim would get, once that is not to wait.
 type server struct {
-	x      *state.Txn
-	keys   []string // still to serve
-	grants int
+	x        *state.Txn
+	patterns state.PatternWaits
+	keys     []string // still to serve
+	grants   int
 }
 
 // serve goes through the waits for one key. It returns false if the commit is full first.
 func (s *server) serve(key string) (finished bool) {
 	x, named := s.x, s.x.WaitsNaming(key)
 	for {
-		w := x.FirstWaitMatching(key)
+		w := s.patterns.First(key)
 		if w == nil && len(named) == 0 {
 			return true
 		}
@@ -135,18 +136,16 @@ func claimAllOrNone(x *state.Txn, o *boardpb.Claim) *boardpb.Result {
 	}
 }
 
-// byUrgency sorts the wanted keys in place, so that waiting claims get the items that new claims would get.
-func byUrgency(x *state.Txn, keys []string, wanted func(*state.Txn, string, *boardpb.Lease) bool) []string {
+// byUrgency orders keys so that waiting claims get the items that new claims would get.
+func byUrgency(changed []state.ChangedLease) []string {
 	type item struct {
 		key      string
 		priority uint32
 		position uint64
 	}
-	var items []item
-	for _, key := range keys {
-		if l := x.Lease(key); wanted(x, key, l) {
-			items = append(items, item{key, state.Priority(l), l.GetQueuePos()})
-		}
+	items := make([]item, len(changed))
+	for i, c := range changed {
+		items[i] = item{c.Key, state.Priority(c.Lease), c.Lease.GetQueuePos()}
 	}
 	slices.SortFunc(items, func(a, b item) int {
 		if order := cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.position, b.position)); order != 0 {
@@ -154,8 +153,5 @@ func byUrgency(x *state.Txn, keys []string, wanted func(*state.Txn, string, *boa
 		}
 		return cmp.Compare(a.key, b.key)
 	})
-	for i, it := range items {
-		keys[i] = it.key
-	}
-	return keys[:len(items)]
+	return namesOf(items, func(it item) string { return it.key })
 }

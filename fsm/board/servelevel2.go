@@ -10,7 +10,11 @@ import (
 // serveFreeKeys is Serve below feature level 3. It stops at a key as soon as that is held.
 func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 	if len(keys) > 1 && x.AtLevel(state.Level2) {
-		keys = byUrgency(x, keys, func(*state.Txn, string, *boardpb.Lease) bool { return true })
+		changed := make([]state.ChangedLease, len(keys))
+		for i, key := range keys {
+			changed[i] = state.ChangedLease{Key: key, Lease: x.Lease(key)}
+		}
+		keys = byUrgency(changed)
 	}
 	var patterns []state.Pattern
 	many, patternsOf := len(keys) > manyKeys, -1

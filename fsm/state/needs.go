@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -65,6 +66,7 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 	if l.Dependents == 0 || isDone(old) == isDone(l) {
 		return
 	}
+	leaseTable.staged(x).reserve(int(l.Dependents))
 	x.Dependents(l, func(dependent *boardpb.Lease) bool {
 		next := CloneLease(dependent)
 		if isDone(l) {
@@ -78,6 +80,17 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 		x.PutLease(next)
 		return true
 	})
+}
+
+// reserve makes room for many changes at once, which is cheaper than growing step by step.
+func (c *staged[V]) reserve(n int) {
+	if n <= max(stagedList, len(c.list)) {
+		return
+	}
+	c.list, c.find = slices.Grow(c.list, n), make(map[string]int, len(c.list)+n)
+	for i := range c.list {
+		c.find[c.list[i].key] = i
+	}
 }
 
 // Dependents calls each for the unfinished items that need l, in the order of their keys. Items that

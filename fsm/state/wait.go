@@ -301,17 +301,22 @@ func (x *Txn) Delayed() bool {
 	return n > 0
 }
 
-// ChangedLeases lists the keys whose leases this Txn has changed so far, in the order in which
-// it did.
-func (x *Txn) ChangedLeases() []string {
+// ChangedLease is a key whose lease a Txn has changed. Lease is nil if the record goes.
+type ChangedLease struct {
+	Key   string
+	Lease *boardpb.Lease
+}
+
+// ChangedLeases lists the leases that this Txn has changed so far, in the order in which it did.
+func (x *Txn) ChangedLeases() []ChangedLease {
 	if waitTable.on(x.b).len() == 0 {
 		return nil // nobody asks
 	}
-	keys := make([]string, len(leaseTable.staged(x).list))
-	for i := range leaseTable.staged(x).list {
-		keys[i] = leaseTable.staged(x).list[i].key
+	changed := make([]ChangedLease, len(leaseTable.staged(x).list))
+	for i, ch := range leaseTable.staged(x).list {
+		changed[i] = ChangedLease{ch.key, ch.v}
 	}
-	return keys
+	return changed
 }
 
 // As runs f as if the command were another one: what it grants and emits is that one's.

@@ -29,19 +29,39 @@ func (b *board) followPatternWait(w *boardpb.Wait, there bool) {
 	}
 }
 
-// FirstWaitMatching is the oldest waiting claim of a pattern that matches the key, or nil. A wait that
-// this Txn began does not show.
-func (x *Txn) FirstWaitMatching(key string) *boardpb.Wait {
-	first, ended := "", waitTable.staged(x)
-	x.b.wanted.byPattern.matching(key, func(line *patternLine) {
-		i := slices.IndexFunc(line.numbers, func(number string) bool { return ended.lookup(number) == nil })
-		if i >= 0 && (first == "" || line.numbers[i] < first) {
+// AwaitedByPattern tells whether the pattern of a waiting claim matches the key. What this Txn staged does not show.
+func (x *Txn) AwaitedByPattern(key string) (found bool) {
+	x.b.wanted.byPattern.matching(key, func(*patternLine) { found = true })
+	return found
+}
+
+// PatternWaits goes through the waiting claims of patterns while one Txn ends them.
+type PatternWaits struct {
+	x     *Txn
+	ended map[*patternLine]int // how many at the head of a line are known to have ended
+}
+
+// PatternWaits holds until the Txn commits or discards. A wait that the Txn began does not show.
+func (x *Txn) PatternWaits() PatternWaits { return PatternWaits{x: x} }
+
+// First is the oldest wait whose pattern matches the key, or nil.
+func (ws *PatternWaits) First(key string) *boardpb.Wait {
+	first, staged := "", waitTable.staged(ws.x)
+	ws.x.b.wanted.byPattern.matching(key, func(line *patternLine) {
+		i := ws.ended[line]
+		for ; i < len(line.numbers) && staged.lookup(line.numbers[i]) != nil; i++ {
+			if ws.ended == nil {
+				ws.ended = map[*patternLine]int{}
+			}
+			ws.ended[line] = i + 1
+		}
+		if i < len(line.numbers) && (first == "" || line.numbers[i] < first) {
 			first = line.numbers[i]
 		}
 	})
 	if first == "" {
 		return nil
 	}
-	w, _ := waitTable.on(x.b).get(first)
+	w, _ := waitTable.on(ws.x.b).get(first)
 	return w
 }

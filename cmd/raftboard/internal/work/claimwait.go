@@ -35,6 +35,7 @@ func (c *claimant) take(ctx context.Context) (*boardpb.Result, error) {
 		return nil, exitcode.Usagef("--wait 5m", "--wait %v is not between 0 and %v", wait, client.MaxWait)
 	}
 	deadline := time.Now().Add(wait)
+	var first *boardpb.Result
 	for told := false; ; told = true {
 		if err := c.open(ctx); err != nil {
 			return nil, err
@@ -42,12 +43,16 @@ func (c *claimant) take(ctx context.Context) (*boardpb.Result, error) {
 		r, err := c.try(ctx)
 		if wait > 0 && worthWaiting(r) {
 			if !told {
+				first = r
 				c.a.console.Warn("%s; waiting up to %v", r.GetMessage(), wait)
 			}
 			r, err = c.wait(ctx, max(time.Until(deadline), time.Millisecond))
 		}
-		switch {
+		switch refused := client.DeletedMeanwhile(first, r); {
 		case wait == 0:
+		case refused != nil:
+			c.giveBack(ctx, r)
+			return cli.Settled(refused, nil)
 		case err == nil:
 			return r, c.prolongLoop(ctx)
 		case ctx.Err() != nil:
@@ -61,6 +66,19 @@ func (c *claimant) take(ctx context.Context) (*boardpb.Result, error) {
 			return cli.Settled(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Message: "the time to wait ran out while the board did not hear from this process"}, nil)
 		}
 		return r, err
+	}
+}
+
+// giveBack releases what a claim was granted, unless the loop held it before.
+func (c *claimant) giveBack(ctx context.Context, granted *boardpb.Result) {
+	for _, one := range append([]*boardpb.Result{granted}, granted.GetResults()...) {
+		if one.GetGeneration() == 0 || one.GetRenewed() {
+			continue
+		}
+		op := &boardpb.Release{Key: one.GetKey(), Generation: one.GetGeneration(), Refund: true}
+		if _, err := c.send(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}}); err != nil {
+			c.a.console.Warn("warning: %s was not released, and its lease will run out: %v", one.GetKey(), err)
+		}
 	}
 }
 
