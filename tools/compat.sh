@@ -7,7 +7,7 @@
 #   tools/compat.sh faces [FLAGS]   only HTTP, MCP and the names of the Python package; FLAGS go to go test
 #   tools/compat.sh python [FLAGS]  only the released Python client's own tests; FLAGS go to pytest
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
-# RELEASE=COMMIT leaves out the other releases.
+# RELEASE=COMMIT leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
@@ -84,8 +84,9 @@ check_logs() {
 
 build_both() {
   once "$binary" build
-  export COMPAT_OLD_BINARY=$binary COMPAT_NEW_BINARY=$scratch/new
-  [ -e "$scratch/new" ] || go build -o "$scratch/new" ./cmd/raftboard
+  export COMPAT_OLD_BINARY=$binary COMPAT_NEW_BINARY=${RAFTBOARD_BIN:-$scratch/new}
+  [ -e "$COMPAT_NEW_BINARY" ] || go build -o "$scratch/new" ./cmd/raftboard
+  COMPAT_NEW_BINARY=$(realpath "$COMPAT_NEW_BINARY")
 }
 
 check_behaviour() {
@@ -110,7 +111,7 @@ check_python() {
   python_tools
   build_both
   # Installing the released package tests nothing of this tree.
-  (cd "$old/client/python" && RAFTBOARD_BIN=$scratch/new python -m pytest -q -p no:cacheprovider --disable-plugin-autoload \
+  (cd "$old/client/python" && RAFTBOARD_BIN=$COMPAT_NEW_BINARY python -m pytest -q -p no:cacheprovider --disable-plugin-autoload \
     -k 'not test_it_installs' "$@")
 }
 

@@ -138,8 +138,14 @@ func TestTheReleasedCommandLineBacksUpANewCluster(t *testing.T) {
 	c.run(newBinary, "post claims/purged 1")
 	c.run(newBinary, "claim claims/purged --loop "+loop)
 	c.run(newBinary, "complete claims/purged --gen 1 --loop "+loop)
-	c.fill(oldBinary, "saved")
+	loop = c.fill(oldBinary, "saved")
 	c.run(newBinary, "purge claims/purged* --state done")
+	// The item's input leaves the history of its key.
+	rev := c.run(newBinary, "set claims/saved-held 9 --if-version 1 --gen 1 -o template={{.rev}} --loop "+loop)
+	c.run(newBinary, "board compact --yes --before "+rev)
+	if file := c.run(newBinary, "board snapshot default"); !strings.Contains(file, `"spared"`) {
+		t.Fatalf("the board spares no version:\n%s", file)
+	}
 	b := c.board()
 	for range 110 { // more than level 1 keeps
 		_, err := b.Append(t.Context(), "results/w1/saved", []byte("3"), client.AppendOptions{})
@@ -186,7 +192,7 @@ func (c *cluster) wantReleasedBackupsToRestore(binaries ...string) {
 		} {
 			fresh.run(binary, restore)
 			for _, read := range []string{"list -o name", "history results/w1/saved --limit 200 -o jsonl", "get claims/saved-done --raw",
-				"phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
+				"history claims/saved-held -o jsonl", "phase read saved --raw", "transcript show", "files view f-1 -o template={{.text}}"} {
 				if got, want := fresh.run(oldBinary, read), c.run(oldBinary, read); got != want || want == "" {
 					c.t.Errorf("after %s, %s gives\n%s\nwant\n%s", restore, read, got, want)
 				}
