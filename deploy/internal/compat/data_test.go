@@ -141,11 +141,13 @@ func TestTheReleasedCommandLineBacksUpANewCluster(t *testing.T) {
 	loop = c.fill(oldBinary, "saved")
 	c.run(newBinary, "purge claims/purged* --state done")
 	// The item's input leaves the history of its key.
-	rev := c.run(newBinary, "set claims/saved-held 9 --if-version 1 --gen 1 -o template={{.rev}} --loop "+loop)
+	c.run(newBinary, "set claims/saved-held 8 --if-version 1 --gen 1 --loop "+loop)
+	rev := c.run(newBinary, "set claims/saved-held 9 --if-version 2 --gen 1 -o template={{.rev}} --loop "+loop)
 	c.run(newBinary, "board compact --yes --before "+rev)
 	if file := c.run(newBinary, "board snapshot default"); !strings.Contains(file, `"spared"`) {
-		t.Fatalf("the board spares no version:\n%s", file)
+		t.Fatal("the board spares no version")
 	}
+	c.run(oldBinary, "append facts/nested/large \""+strings.Repeat("x", 100_000)+`"`) // only a new board takes this
 	b := c.board()
 	for range 110 { // more than level 1 keeps
 		_, err := b.Append(t.Context(), "results/w1/saved", []byte("3"), client.AppendOptions{})
