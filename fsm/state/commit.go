@@ -140,10 +140,12 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	}
 	b.retried += retriedStates(next, l) - retriedStates(rec, old)
 	b.followNeeds(key, old, l)
-	b.followNames(key, old, l)
+	if !sameUntriedItem(old, l) { // one commit may unblock thousands, and these two look up each key
+		b.followNames(key, old, l)
+		b.followTomb(key, oldKeyOf(b, key), rec.current())
+	}
 	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
-	b.followTomb(key, oldKeyOf(b, key), rec.current())
 	if old.Status() != l.Status() {
 		b.count(key, func(c *boardpb.NamespaceCounts) {
 			countLease(c, old, -1)

@@ -82,6 +82,15 @@ func (x *Txn) updateDependents(old, l *boardpb.Lease) {
 	})
 }
 
+// sameUntriedItem tells whether two states of a lease are of one item that nobody has claimed yet. Its key
+// is then live in both, and they name no version but the input.
+func sameUntriedItem(old, l *boardpb.Lease) bool {
+	untried := func(l *boardpb.Lease) bool {
+		return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE && len(l.Previous)+len(l.PartialRefs) == 0
+	}
+	return untried(old) && untried(l) && l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
+}
+
 // reserve makes room for many changes at once, which is cheaper than growing step by step.
 func (c *staged[V]) reserve(n int) {
 	if n <= max(stagedList, len(c.list)) {
