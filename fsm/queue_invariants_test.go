@@ -44,6 +44,9 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 		w.violates(neverInternal, "%v was answered %v", c, got)
 	}
 	w.seen[board.CodeName(got.Code)]++
+	if got.Field == boardpb.FieldMemoryBudget {
+		w.seen[got.Field]++
+	}
 	w.noteAnswer(c, got)
 	w.noteServed()
 	w.followItems()
@@ -234,6 +237,9 @@ func (w *queueWalk) checkItems() {
 	}
 	if w.twin == nil {
 		return
+	}
+	if got, want := w.fsm.View().MemoryUsed(), w.twin.View().MemoryUsed(); got != want {
+		w.t.Fatalf("%d bytes count against the budget, and after a restore %d", got, want)
 	}
 	if got, want := currentRefs(b), currentRefs(w.twin.View().Board("default")); !slices.Equal(got, want) {
 		w.t.Fatalf("views would show %v, and after a restore %v", got, want)

@@ -76,7 +76,9 @@ func walkQueue(t *testing.T, seed uint64, riseAt int, seen map[string]int, broke
 	w.changeSettings()
 	for step := range walkSteps {
 		if step == riseAt {
-			w.send(levelOf(state.Level3))
+			if w.send(levelOf(state.Level3)); seed%4 >= 2 {
+				w.fillSmallestBudget()
+			}
 		}
 		if step%25 == 0 {
 			w.twin = w.restored() // it has built none of the indexes by following commits
@@ -99,7 +101,7 @@ func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkQueue(t, seed, riseAt, seen, map[string]string{}) })
 	}
 	for _, what := range []string{"ready", "blocked", "delayed", "parked", "done", "stuck", "removed", "granted", "nothing",
-		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", "list"} {
+		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", boardpb.FieldMemoryBudget, "list"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -150,7 +152,10 @@ func (w *queueWalk) anyLoop() string {
 	i := w.dice.IntN(len(w.loops))
 	if l := w.board().Loop(w.loops[i]); l == nil || l.State == boardpb.LoopState_LOOP_STATE_ENDED {
 		open := &boardpb.LoopOpen{TtlMs: pick[int64](w, 4000, 60_000)}
-		w.loops[i] = w.send(on(fmt.Sprint("w", 1+i/2), "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: open}})).Loop
+		got := w.send(on(fmt.Sprint("w", 1+i/2), "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: open}}))
+		if w.loops[i] = got.Loop; got.Outcome != boardpb.Outcome_OUTCOME_OK {
+			w.t.Fatalf("no loop was opened: %v", got)
+		}
 	}
 	return w.loops[i]
 }
@@ -335,7 +340,22 @@ func (w *queueWalk) manage() {
 	}
 }
 
+// fillSmallestBudget lets another board take so much memory that the budget can be set just above what is used.
+func (w *queueWalk) fillSmallestBudget() {
+	w.must("board.create ballast")
+	for w.fsm.View().MemoryUsed() < state.MinMemoryBudget {
+		c := on("w1", "", 0, appendOf("facts/ballast", `"`+strings.Repeat("x", 200_000)+`"`))
+		if c.Board = "ballast"; w.apply(c).Outcome != boardpb.Outcome_OUTCOME_OK {
+			w.t.Fatal("the ballast was refused")
+		}
+	}
+}
+
 func (w *queueWalk) changeSettings() {
+	if w.fsm.View().Board("ballast") != nil {
+		budget := max(state.MinMemoryBudget, w.fsm.View().MemoryUsed()+pick[uint64](w, 0, 4096, 1<<20))
+		w.send(w.command("op cluster_set {memory_budget_bytes: %d}", budget))
+	}
 	jobs := fmt.Sprintf("jobs/* leased keep_for:%ds ;", w.dice.IntN(9))
 	w.send(w.command("board.set default max_board=%d history=2 tombstones=%d claims/* leased attempts:%d keep:%d ; %s results/*/** owned",
 		pick(w, 4096, 6144, 8192, 32768), pick(w, 2, 100), pick(w, 0, 3), w.dice.IntN(3), pick(w, jobs, jobs, "")))
