@@ -37,7 +37,7 @@ func (f Fit) refusal(board string) error {
 	r := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES}
 	switch {
 	case f.OverBudget:
-		r.Field, r.Got, r.Limit = "memory_budget", f.Memory, *f.MemoryLeft
+		r.Field, r.Got, r.Limit = boardpb.FieldMemoryBudget, f.Memory, *f.MemoryLeft
 		r.Message = fmt.Sprintf("the list does not fit, so nothing was posted: it takes %d bytes of the cluster's memory budget, and %d are left", f.Memory, *f.MemoryLeft)
 		r.Hint = "raise the cluster's memory_budget" + otherwise
 	case f.OverBoard:

@@ -43,6 +43,7 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	o.AddSet("result_ref", item.ResultRef)
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
+	o.AddSet("result_withheld", item.ResultWithheld)
 	return o
 }
 

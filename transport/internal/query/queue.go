@@ -38,15 +38,13 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 	out.Removed.AtLeast, out.Removed.AtMost, out.Removed.Incomplete = board.RemovedOf(b, q.Pattern)
 	for _, item := range items {
 		l := item.Lease
-		if item.Result != nil && item.Result.Key != l.Key {
-			if refused := mayReadKey(b, actor, item.Result.Key); refused != nil {
-				return refused
-			}
-		}
 		row := &wirepb.ItemResult{
 			Key: l.Key, Input: item.Input.GetValue(), InputGone: item.InputGone,
 			Result: item.Result.GetValue(), ResultGone: item.ResultGone, Worker: l.Owner, Attempts: l.Attempts,
 			PostedPos: l.PostedPos, Status: l.Status(), Reason: board.FailureOf(l), Generation: l.Generation,
+		}
+		if item.Result != nil && item.Result.Key != l.Key && mayReadKey(b, actor, item.Result.Key) != nil {
+			row.Result, row.ResultWithheld, row.ResultGone = nil, true, true // older clients know only the second mark
 		}
 		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs

@@ -70,12 +70,11 @@ func newCellReader(book *excelize.File) (*cellReader, error) {
 	return c, xml.Unmarshal(append(formats, "</numFmts>"...), &styles.NumFmts)
 }
 
-// These are constants. They match the parts of a number format that count hours beyond a day, and
-// those that stand for no digit.
-var (
-	elapsedCode = regexp.MustCompile(`\[(h+|m+|s+)\]`)
-	literalCode = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
-)
+// elapsedCode is a constant: it matches the part of a number format that counts beyond a day.
+var elapsedCode = regexp.MustCompile(`\[(h+|m+|s+)\]`)
+
+// literalCode is a constant: it matches the parts of a number format that stand for no digit.
+var literalCode = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
 
 // kindOf classifies a number format by its code, or without one by its id in ECMA-376.
 func kindOf(id int, code string) string {

@@ -63,7 +63,7 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 	space := c.schema.Find(item.Key)
 	if space == nil {
 		return cli.Refusal(boardpb.Code_CODE_UNDECLARED_NAMESPACE, item.Key+" is in no namespace of the board",
-			"raftboard schema shows the namespaces; if a cell contains a slash, use {@hash}, {@row} or {COLUMN:hash} in --key")
+			c.namespaceHint(item.Key))
 	}
 	if space.Mode != boardpb.Mode_MODE_LEASED {
 		return notLeased(space.Namespace)
@@ -73,6 +73,20 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 			"post a reference to the data instead, or raise max_value_bytes with raftboard board settings")
 	}
 	return nil
+}
+
+// namespaceHint proposes a namespace that overlaps none of those which boards usually have.
+func (c *backlogCheck) namespaceHint(key string) string {
+	const hash = "if a cell contains a slash, use {@hash}, {@row} or {COLUMN:hash} in --key"
+	first, rest, found := strings.Cut(key, "/")
+	if !found {
+		return "raftboard schema shows the namespaces; start --key with a leased one, as in 'claims/{@row}'"
+	}
+	pattern := first + "/*"
+	if strings.Contains(rest, "/") {
+		pattern += "/**"
+	}
+	return fmt.Sprintf("raftboard schema shows the namespaces; %s; to add a namespace, an operator runs raftboard board settings -b %s '%s:mode=leased'", hash, c.board.Name(), pattern)
 }
 
 // patternOf returns a pattern that matches all the items, and as little else as is easy to say.
@@ -140,7 +154,7 @@ func (c *backlogCheck) room(fit client.Fit, items []*boardpb.Item) error {
 	if fit.OverBoard || fit.OverBudget {
 		refusal := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "the backlog does not fit, so nothing was posted: " + sizes, Hint: advice}
 		if fit.OverBudget {
-			refusal.Field = "memory_budget"
+			refusal.Field = boardpb.FieldMemoryBudget
 		}
 		return &exitcode.Refused{Result: refusal}
 	}
@@ -157,7 +171,7 @@ func (c *backlogCheck) room(fit client.Fit, items []*boardpb.Item) error {
 
 func (c *backlogCheck) mostBoardBytes() uint64 {
 	if c.level3 {
-		return 1 << 40
+		return boardpb.WholeBudget
 	}
 	return state.MaxBoardBytes
 }

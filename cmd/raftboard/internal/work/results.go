@@ -82,8 +82,8 @@ func (a *app) resultsCommand() *cobra.Command {
 
 // resultTotals counts what a listing met.
 type resultTotals struct {
-	done, incomplete int
-	removed          *wirepb.RemovedCount
+	done, incomplete, withheld int
+	removed                    *wirepb.RemovedCount
 }
 
 func (a *app) results(ctx context.Context, b *client.Board, pattern string, f resultFlags) error {
@@ -115,6 +115,7 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	if totals.incomplete > 0 {
 		a.console.Warn("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.incomplete, "item"))
 	}
+	a.warnWithheld(totals.withheld)
 	switch removed := a.warnRemoved(totals.removed); {
 	case notDone > 0:
 		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
@@ -153,7 +154,10 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 			if isDone(item) {
 				totals.done++
 			}
-			if item.InputGone || item.ResultGone {
+			if item.ResultWithheld {
+				totals.withheld++
+			}
+			if item.InputGone || isLost(item) {
 				totals.incomplete++
 			}
 			if err := take(item); err != nil {
@@ -189,6 +193,15 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 	}
 	return count != ""
 }
+
+func (a *app) warnWithheld(items int) {
+	if items > 0 {
+		a.console.Warn("warning: your token does not reach the result of %s; the output marks that as withheld", cli.CountOf(items, "item"))
+	}
+}
+
+// isLost tells a result that the board no longer has from one that it does not show to this caller.
+func isLost(item *wirepb.ItemResult) bool { return item.ResultGone && !item.ResultWithheld }
 
 // isDone is also true of the items of an older node, which lists done ones only and names no status.
 func isDone(item *wirepb.ItemResult) bool {
@@ -233,6 +246,9 @@ func (r resultRows) print(item *wirepb.ItemResult) error {
 	}
 	cells := []string{item.Key, item.Worker, cli.Num(uint64(item.Attempts)), render.Time(item.DoneWallMs), render.Duration(item.WorkMs),
 		cell(item.Input, item.InputGone), cell(item.Result, item.ResultGone)}
+	if item.ResultWithheld {
+		cells[len(cells)-1] = "(withheld: your token does not reach " + item.ResultRef + ")"
+	}
 	if r.flags.all {
 		cells = append(cells, item.Status.Word(), reasonOf(item))
 	}

@@ -26,7 +26,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		show = sheet.print
 	}
 	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) { a.warnRemoved(removed) }}
-	printed, missed := 0, 0
+	printed, missed, withheld := 0, 0, 0
 	for item, failure := range b.FollowResults(ctx, pattern, opts) {
 		if err = failure; err == nil {
 			err = show(item)
@@ -34,7 +34,9 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		if err != nil {
 			break
 		}
-		if printed++; item.ResultGone {
+		if printed++; item.ResultWithheld {
+			withheld++
+		} else if item.ResultGone {
 			if missed++; missed == 1 {
 				a.console.Warn("warning: the result of %s was removed before it could be read; the output marks such results as gone", item.Key)
 			}
@@ -43,6 +45,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 			break
 		}
 	}
+	a.warnWithheld(withheld)
 	if err == nil && f.untilEmpty {
 		err = a.warnNotDone(ctx, b, pattern, printed)
 	}

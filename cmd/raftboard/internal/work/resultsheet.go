@@ -134,7 +134,9 @@ func (s *resultSheet) print(item *wirepb.ItemResult) error {
 	if item.InputGone {
 		gone = append(gone, "input")
 	}
-	if item.ResultGone {
+	if item.ResultWithheld {
+		gone = append(gone, "withheld")
+	} else if item.ResultGone {
 		gone = append(gone, "result")
 	}
 	took := ""
