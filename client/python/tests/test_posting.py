@@ -90,3 +90,21 @@ def test_a_key_that_is_held_by_name_is_refused_and_posted_by_the_next_run(board)
     with board.claim("claims/280"), pytest.raises(raftboard.Error, match="claims/280"):
         board.post_all(rows(300))
     assert board.post_all(rows(300)) == Posted(44, 256)
+
+
+def test_a_list_beyond_the_memory_budget_posts_nothing(binary, tmp_path):
+    with Cluster(binary, tmp_path, size=1) as node:
+        node.command("board", "create", "jobs")
+        node.command("node", "settings", "memory_budget=64MiB")
+        token = node.token("poster", "--keys=claims/*")
+        with raftboard.Board(node.urls, board="jobs", token=token, cacert=node.cacert, timeout=60) as board:
+            with pytest.raises(raftboard.Error, match=r"memory budget.*nothing was posted.*node settings"):
+                board.post_all(Item(f"claims/{n}", "x" * 500_000) for n in range(140))
+            assert list(board.keys("claims/*")) == []
+
+
+def test_a_new_board_takes_nested_keys_and_large_values(board):
+    large = "x" * ((512 << 10) - 2)
+    assert board.post_all(Item(f"claims/gsm8k/test/{n}", large) for n in range(3)) == Posted(3)
+    assert board.work("claims/**", lambda lease: lease.input, until_empty=True, max_attempts=1).done == 3
+    assert [item.result == large for item in board.results("claims/**")] == [True] * 3
