@@ -192,7 +192,7 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if r.itemBytes += int64(len(value) + len(key)*(1+len(item.Needs))); r.itemBytes > r.limits.itemBytes {
 		return errorAt(line, splitHint, "the items take more than %d bytes", r.limits.itemBytes)
 	}
-	if cell := r.priority.in(cells); cell != "" {
+	if cell := r.priority.in(cells); cell != "" && !strings.EqualFold(cell, "NaN") { // an empty cell of a data frame
 		// Data frames and spreadsheets write 3 as 3.0 or 3,0, and issue trackers as P3.
 		n, err := strconv.ParseFloat(strings.Replace(strings.TrimPrefix(strings.ToLower(cell), "p"), ",", ".", 1), 64)
 		if err != nil || n < 0 || n > 9 || n != math.Trunc(n) {

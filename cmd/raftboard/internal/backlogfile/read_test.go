@@ -84,6 +84,7 @@ func goodFiles() []example {
 	needs, table := Options{NeedsFrom: "after"}, Options{Format: CSV}
 	return []example{
 		{text: "", want: ""},
+		{text: "id,p\na,NaN\n", opts: Options{PriorityFrom: "p"}, want: `2 c/a {"id":"a","p":"NaN"}`},
 		{text: "PAR1\n", key: "c/{line}", want: `1 c/PAR1 "PAR1"`},
 		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingNone}, want: `2 c/1 {"id":"1","t":"\"a"} | 3 c/2 {"id":"2","t":"b\""}`},
 		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}`},

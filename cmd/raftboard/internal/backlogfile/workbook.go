@@ -179,7 +179,8 @@ func (r *reader) sheetRows(raw string) (rows [][]string, err error) {
 	return rows, stored.Error()
 }
 
-// chooseSheet returns the sheet that the options name, or else the only visible one with data.
+// chooseSheet returns the sheet that the options name, or else the only visible one with data, or with
+// the columns that they name.
 func (r *reader) chooseSheet(book *excelize.File) (string, error) {
 	sheets := book.GetSheetList()
 	if r.opts.Sheet != "" {
@@ -188,17 +189,23 @@ func (r *reader) chooseSheet(book *excelize.File) (string, error) {
 		}
 		return "", errorAt(0, "name one of those with --sheet", "there is no sheet %q; the sheets are %s", r.opts.Sheet, quote(strings.Join(sheets, ", ")))
 	}
-	var filled []string
+	var filled, fitting []string
 	for _, sheet := range sheets {
-		has, err := hasData(book, sheet)
+		has, fits, err := r.sampleSheet(book, sheet)
 		if err != nil {
 			return "", err
 		}
 		if visible, _ := book.GetSheetVisible(sheet); has && visible {
-			filled = append(filled, sheet)
+			if filled = append(filled, sheet); fits {
+				fitting = append(fitting, sheet)
+			}
 		} else if has {
 			r.note("the hidden sheet %s is skipped; --sheet reads it", quote(sheet))
 		}
+	}
+	if len(filled) > 1 && len(fitting) == 1 {
+		r.note("only the sheet %s has the named columns, so the others are skipped; --sheet names another", quote(fitting[0]))
+		return fitting[0], nil
 	}
 	if len(filled) > 1 {
 		return "", errorAt(0, "name one of them, as in --sheet "+shellWord(filled[0]), "the workbook has data in several sheets: %s", quote(strings.Join(filled, ", ")))
@@ -206,15 +213,20 @@ func (r *reader) chooseSheet(book *excelize.File) (string, error) {
 	return strings.Join(filled, ""), nil
 }
 
-func hasData(book *excelize.File, sheet string) (bool, error) {
+// sampleSheet tells whether a sheet has data, and whether one of its first rows has all the named columns.
+func (r *reader) sampleSheet(book *excelize.File, sheet string) (hasData, fits bool, err error) {
 	rows, err := book.Rows(sheet)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
-	for rows.Next() {
-		if row, err := rows.Columns(excelize.Options{RawCellValue: true}); err != nil || width(row) > 0 {
-			return err == nil, err
+	for sampled := 0; sampled < sampleRecords && !fits && rows.Next(); {
+		row, err := rows.Columns(excelize.Options{RawCellValue: true})
+		if err != nil {
+			return false, false, err
+		}
+		if width(row) > 0 {
+			sampled, hasData, fits = sampled+1, true, r.countNamed(row) == len(r.required())
 		}
 	}
-	return false, rows.Error()
+	return hasData, fits, rows.Error()
 }
