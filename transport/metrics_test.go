@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/node"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
@@ -78,7 +77,7 @@ func TestBoardsBeyondFiftyHaveNoCountersButCanBeTheFullest(t *testing.T) {
 		}
 		s.apply(2, write)
 		now := samples(c, 0)
-		if got, want := now["fullest_board_ratio"], now[`state_bytes{board="_other"}`]/state.DefaultBoardBytes; got != want || got == 0 {
+		if got, want := now["fullest_board_ratio"], now[`state_bytes{board="_other"}`]/boardpb.WholeBudget; got != want || got == 0 {
 			t.Errorf("the fullest board is at %v, want %v", got, want)
 		}
 		for series := range now {

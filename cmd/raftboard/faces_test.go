@@ -255,6 +255,7 @@ func TestOneSetOfRulesBindsEveryFace(t *testing.T) {
 		t.Run(face, func(t *testing.T) {
 			t.Parallel()
 			settings := state.DefaultSettings()
+			settings.MaxValueBytes = 64 << 10
 			settings.Files = &boardpb.FileSettings{Writes: 1, WindowMs: 3_600_000}
 			_, err := operator.CreateBoard(t.Context(), face, settings)
 			commandLine{T: t}.check(err)

@@ -31,7 +31,7 @@ func (Author) Watched() bool { return true }
 
 // Settings of the board that W11 needs.
 func (Author) Settings() *boardpb.BoardSettings {
-	return &boardpb.BoardSettings{Namespaces: []*boardpb.Namespace{
+	return &boardpb.BoardSettings{MaxValueBytes: mostValue, Namespaces: []*boardpb.Namespace{
 		{Pattern: "doc/*", Mode: boardpb.Mode_MODE_SHARED, Purpose: "texts of all kinds"},
 		{Pattern: "note/*", Mode: boardpb.Mode_MODE_APPEND, Purpose: "the same, appended"},
 		{Pattern: results, Mode: boardpb.Mode_MODE_OWNED, Purpose: "what belongs to one caller"},

@@ -16,6 +16,7 @@ import (
 	"raftboard/client"
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 const (
@@ -39,13 +40,8 @@ func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndResta
 	}
 	c.mustRefuse("board", "fork", "default", "copy")
 
-	// A node that was away is sent a snapshot, and holds two full states while it installs that.
-	away, err := c.KillLeader(t.Context())
-	check(t, err)
 	check(t, c.board.Work(t.Context(), client.WorkOptions{Pattern: "claims/**", Concurrency: 16, UntilEmpty: true},
 		func(context.Context, *client.Lease) (client.Done, error) { return client.Done{Result: text(2000)}, nil }))
-	check(t, c.Restart(away))
-	check(t, c.AwaitBack(t.Context(), away))
 	c.wantResults(posted)
 
 	backup := filepath.Join(t.TempDir(), "full.snap")
@@ -53,12 +49,20 @@ func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndResta
 	c.restartAll()
 	c.wantResults(posted)
 
+	// A node that misses the purge and the next posts is sent a snapshot, and holds two full states while it installs that.
+	away, err := c.KillLeader(t.Context())
+	check(t, err)
 	purged, err := c.board.Purge(t.Context(), "claims/**", client.PurgeOptions{})
 	if check(t, err); int(purged.Items) != posted {
 		t.Fatalf("%d of %d items were purged", purged.Items, posted)
 	}
 	if again := c.fill(posted); again < posted*9/10 {
 		t.Fatalf("after the purge %d items fit, and before it %d", again, posted)
+	}
+	check(t, c.Restart(away))
+	check(t, c.AwaitBack(t.Context(), away))
+	if !slices.ContainsFunc(c.Status(t.Context()).GetNodes(), func(n *wirepb.NodeState) bool { return n.GetSnapshotsSent() > 0 }) {
+		t.Error("the node caught up without a snapshot")
 	}
 
 	c.mustRefuse("snapshot", "restore", backup, "--yes") // beside a full board

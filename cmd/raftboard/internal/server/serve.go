@@ -115,7 +115,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "the same on every node, like --election-timeout and --leader-lease-timeout")
 	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "the same on every node")
 	fs.DurationVar(&cfg.Timing.Lease, "leader-lease-timeout", cfg.Timing.Lease, "the same on every node")
-	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "entries between two snapshots, at least; a large state waits until the log has grown by half of it")
+	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "entries between two snapshots, at least; a large state waits until the log has grown by half of it; --trailing-logs stay behind it")
 	fs.Uint64Var(&cfg.TrailingLogs, "trailing-logs", 10240, "entries kept behind a snapshot, of 1 GiB at most")
 	fs.DurationVar(&cfg.SnapshotInterval, "snapshot-interval", 10*time.Second, "how often a snapshot is considered")
 	fs.DurationVar(&cfg.StoreTimeout, "store-timeout", 20*time.Second, "a call of the disk that lasts longer ends the process; below 0: none")
@@ -125,7 +125,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
 	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error")
 	fs.StringVar(&f.logFormat, "log-format", "auto", "auto (text on a terminal), text, json")
-	cli.Fold(fs, "roles", "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
+	cli.Fold(fs, "roles", "trailing-logs", "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
 	var all []string
 	fs.VisitAll(func(flag *pflag.Flag) {
 		all = append(all, flag.Name)
