@@ -174,7 +174,7 @@ var rules = []rule{
 		shell: "raftboard schema shows the namespaces, where * is one level and ** is all; an operator adds one with raftboard board settings {new_namespace}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return strings.Count(r.Key, "/") > 1 && r.mayDeclare(r.argument("{one_level}")) }, step: "choose_key",
 		shell: "raftboard schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all",
-		http:  "GET /schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all",
+		http:  "GET /schema shows the namespaces; {one_level} covers one level, and only {all_levels} covers all; an operator adds one with PUT /settings",
 		tool:  "Choose a key that this board allows, where * is one level and ** is all; to see those in use, call bb_list"},
 	{after: "undeclared_namespace", step: "choose_key", shell: "raftboard schema shows the namespaces",
 		tool: "Choose a key that this board allows; to see those in use, call bb_list"},

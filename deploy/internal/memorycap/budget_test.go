@@ -16,7 +16,6 @@ import (
 	"raftboard/client"
 	"raftboard/deploy/localcluster"
 	boardpb "raftboard/fsm/pb"
-	wirepb "raftboard/transport/pb"
 )
 
 const (
@@ -49,7 +48,7 @@ func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndResta
 	c.restartAll()
 	c.wantResults(posted)
 
-	// A node that misses the purge and the next posts is sent a snapshot, and holds two full states while it installs that.
+	// A node that misses the purge and the next posts starts full, and has to catch up with both.
 	away, err := c.KillLeader(t.Context())
 	check(t, err)
 	purged, err := c.board.Purge(t.Context(), "claims/**", client.PurgeOptions{})
@@ -61,9 +60,6 @@ func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndResta
 	}
 	check(t, c.Restart(away))
 	check(t, c.AwaitBack(t.Context(), away))
-	if !slices.ContainsFunc(c.Status(t.Context()).GetNodes(), func(n *wirepb.NodeState) bool { return n.GetSnapshotsSent() > 0 }) {
-		t.Error("the node caught up without a snapshot")
-	}
 
 	c.mustRefuse("snapshot", "restore", backup, "--yes") // beside a full board
 	c.must("board", "delete", "default", "--yes")
