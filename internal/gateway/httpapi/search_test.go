@@ -14,7 +14,7 @@ import (
 func TestSearchFindsByTextStatusAndHolder(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "GET /search?status=held&count=true", "").want(`{"matches":[],"total":0}`)
-		c.call(200, "GET /counts", "").want(`{"queues":[{"pattern":"claims/*","held":0}]}`)
+		c.call(200, "GET /counts", "").want(`{"queues":[{"pattern":"claims/*","held":0},{"pattern":"claims/*/**"}]}`)
 		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":"CAF\u00c9"},{"key":"claims/b","value":2},{"key":"claims/c","value":3},{"key":"claims/d","value":4}]}`)
 		c.call(200, "PUT /keys/results/guest/deep/Needle", "1")
 		c.call(200, "POST /claims", `{"key":"claims/b","ttl_ms":20000}`, "Raftboard-As: ann")
@@ -35,7 +35,7 @@ func TestSearchFindsByTextStatusAndHolder(t *testing.T) {
 		c.call(400, "GET /search?oldest_first=true", "")
 		c.call(200, "POST /items/release", `{"pattern":"claims/*","stalled":true,"expect":1}`)
 		c.call(200, "POST /items/retry", `{"pattern":"claims/*","text":"4","expect":1}`)
-		c.call(200, "GET /counts", "").want(`{"queues":[{"ready":2,"held":1,"delayed":0,"parked":1}]}`)
+		c.call(200, "GET /counts", "").want(`{"queues":[{"ready":2,"held":1,"delayed":0,"parked":1},{"ready":0}]}`)
 		c.call(200, "POST /claims", `{"key":"claims/d"}`).want(`{"attempt":2}`)
 		c.call(409, "POST /items/retry", `{"key":"claims/c"}`)
 		c.call(200, "POST /fork", `{"to":"copy"}`)

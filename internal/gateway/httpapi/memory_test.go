@@ -1,0 +1,16 @@
+package httpapi_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheMemoryBudgetIsSetAndItsUseIsShownOverHTTP(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		c.call(400, "PUT /v1/cluster/memory-budget", `{"budget_bytes":"much"}`)
+		c.call(200, "PUT /v1/cluster/memory-budget", `{"budget_bytes":"1MiB"}`)
+		c.call(200, "GET /v1/cluster", "").want(`{"memory":{"budget_bytes":1048576,"source":"operator"}}`)
+		c.call(200, "POST /append/facts/a/b", `"`+strings.Repeat("x", 400_000)+`"`)
+		c.call(200, "GET /stats/room", "").want(`{"room_uses":[{"namespace":"facts/*/**","records":1,"largest_key":"facts/a/b"}]}`)
+	})
+}
