@@ -39,6 +39,7 @@ type historyGuard struct {
 
 	heard    atomic.Int64 // monotonic: when this node last led, or heard from a leader
 	compared bool         // a leader has shown an entry that this node holds, since the start or the last silence
+	term     uint64       // of the last append
 	refusal  error        // once set, the answer to everything
 }
 
@@ -138,7 +139,14 @@ func (g *historyGuard) appendConflict(mark *commitMark, r *raft.AppendEntriesReq
 // wantsOverlap tells whether to refuse a request so that the leader goes back and sends the marked entry. Raft compares
 // only index and term, but voters that forgot their votes can fill one term twice, with different entries.
 func (g *historyGuard) wantsOverlap(mark *commitMark, r *raft.AppendEntriesRequest) bool {
-	if g.compared || isHeartbeat(r) {
+	if isHeartbeat(r) {
+		return false
+	}
+	if r.Term != g.term { // a new leader whose log does not end as this one does may come from another history
+		g.term = r.Term
+		g.compared = g.compared && r.PrevLogTerm == mark.Term && r.PrevLogEntry <= g.n.raft.LastIndex()
+	}
+	if g.compared {
 		return false
 	}
 	ours := g.stored(mark.Index)

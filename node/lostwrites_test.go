@@ -126,6 +126,35 @@ func TestANodeStopsRatherThanGiveUpCommittedEntries(t *testing.T) {
 	}
 }
 
+func TestAKeeperThatWinsTheElectionStopsTheOthersAndSaysWhy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rollBack(t, false, 0)
+		old, err := r.Members[r.copied].Disk.Copy()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for round := range 5 { // its log ends in a later term than the other history will reach
+			r.Restart(r.keeper)
+			r.Restart(r.copied)
+			r.write(fmt.Sprintf("term%d", round), 1)
+			r.Crash(r.keeper)
+			r.Crash(r.copied)
+		}
+		r.Members[r.copied].Disk = old
+		r.Restart(r.copied)
+		r.Restart(r.absent)
+		r.write("other", 1)
+		r.WaitSame()
+		r.Crash(r.copied)
+		r.Restart(r.keeper)
+		r.Eventually("the other node stops", func() bool { return errors.Is(r.Members[r.absent].Died(), node.ErrLostWrites) })
+		time.Sleep(5 * time.Second)
+		if err := r.Members[r.keeper].Node.Ready(); err == nil || !strings.HasPrefix(err.Error(), node.LostWritesNote) {
+			t.Errorf("the node that is left says %v", err)
+		}
+	})
+}
+
 func TestTheCommitMarkOutlivesAPowerLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rollBack(t, false, 0)

@@ -143,7 +143,7 @@ func (n *Node) Ready() error {
 	case len(n.servers()) == 0:
 		return errors.New("not a member of a cluster yet")
 	case id == "":
-		return errors.New("no leader is known")
+		return errors.New(cmp.Or(n.lostWritesWarning(), "no leader is known")) // the others may have stopped for that reason
 	case n.raft.LastContact().IsZero() || n.raft.CommitIndex() == 0: // a heartbeat carries no commit index
 		return errors.New("catching up: no word from the leader yet") // RAFT P30
 	}

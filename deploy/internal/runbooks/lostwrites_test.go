@@ -14,7 +14,7 @@ func TestLostWrites(t *testing.T) {
 	c.On("n3").Run("systemctl stop raftboard")
 	c.wantData("n1", "n2")
 	c.Eventually(claim)
-	c.Eventually("raftboard token revoke $(grep -oP '\"id\": *\"\\K[^\"]+' leaked.json) --yes")
+	c.Eventually("raftboard token revoke $(grep -oP '\"id\": *\"\\K[^\"]+' leaked.json)")
 	c.wantData("n1", "n2")
 	c.On("n1").Run("systemctl stop raftboard")
 	c.On("n2").Run("systemctl stop raftboard; rm -r /var/lib/raftboard/*; cp -a /var/lib/copy/. /var/lib/raftboard; systemctl start raftboard")
@@ -23,7 +23,8 @@ func TestLostWrites(t *testing.T) {
 	c.Eventually("raftboard get facts/count --token-file leaked.token")
 
 	c.On("n1").Run("systemctl start raftboard || true")
-	c.Eventually("(raftboard status --check || true) | grep -E '^(WARN|CRIT).*lacks acknowledged writes'")
+	c.Eventually("(raftboard status 2>&1 || true) | grep 'lacks acknowledged writes'")
+	c.wantRefusal("raftboard status --check", "")
 	c.Eventually("for node in n1 n2 n3; do ssh $node journalctl; done | grep 'this node stops'")
 	c.wantText(c.follow("1. Find the node that has the writes"), "acknowledged writes are missing")
 	c.follow("2. Rebuild the cluster from that node")
