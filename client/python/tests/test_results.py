@@ -1,5 +1,7 @@
 import pytest
+from cluster import Cluster
 
+import raftboard
 from raftboard import Item
 
 
@@ -29,3 +31,19 @@ def test_results_say_how_many_items_were_removed(board, caplog):
     assert list(board.results("claims/*")) == []
     assert "has removed: 5" in caplog.text
     assert (board.removed("claims/*").at_least, board.removed("claims/*").at_most) == (5, 5)
+
+
+def test_a_result_outside_the_scope_of_a_token_is_withheld(binary, tmp_path):
+    with Cluster(binary, tmp_path, size=1) as node:
+        worker, reader = (
+            raftboard.Board(node.urls, token=token, cacert=node.cacert, timeout=60)
+            for token in (node.token("w"), node.token("r", "--keys=claims/*"))
+        )
+        for key, results_key in ("claims/a", "results/w/a"), ("claims/b", None):
+            worker.post(key, 1)
+            with worker.claim(key) as lease:
+                lease.complete(2, results_key=results_key)
+        assert [(item.result, item.result_withheld) for item in reader.results("claims/*")] == [
+            (None, True),
+            (2, False),
+        ]
