@@ -59,6 +59,7 @@ const WaitForLeader = 100 * time.Millisecond
 // and never longer than the context; a claim that may wait for its keys takes as long as that.
 func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	c := request.GetCommand()
+	dropOverlappedDefaults(c)
 	var answer *wirepb.ApplyResponse
 	if WaitOf(c) > 0 {
 		answer = s.applyWaiting(ctx, actor, c)

@@ -1,0 +1,34 @@
+package service
+
+import (
+	"cmp"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// dropOverlappedDefaults lets a caller's namespace take the place of a default one for nested keys. Older
+// programs add a namespace such as claims/run1/* to the table that they read, and would be refused for
+// the overlap. The board still refuses a table that strands keys. This changes the command before it
+// enters the log, so it needs no feature level.
+func dropOverlappedDefaults(c *boardpb.Command) {
+	settings := cmp.Or(c.GetBoardSet().GetSettings(), c.GetBoardCreate().GetSettings())
+	if settings == nil || len(settings.Namespaces) > state.MaxNamespaces {
+		return
+	}
+	nested := state.NewBoardSettings(state.Level3).Namespaces[len(state.DefaultSettings().Namespaces):]
+	isDefault := func(ns *boardpb.Namespace) bool {
+		return slices.ContainsFunc(nested, func(d *boardpb.Namespace) bool { return d.Pattern == ns.GetPattern() && d.Purpose == ns.GetPurpose() })
+	}
+	own := slices.DeleteFunc(slices.Clone(settings.Namespaces), isDefault)
+	settings.Namespaces = slices.DeleteFunc(slices.Clone(settings.Namespaces), func(ns *boardpb.Namespace) bool {
+		return isDefault(ns) && slices.ContainsFunc(own, func(other *boardpb.Namespace) bool { return overlap(ns, other) })
+	})
+}
+
+func overlap(a, b *boardpb.Namespace) bool {
+	p, bad := state.ParsePattern(a.GetPattern())
+	q, wrong := state.ParsePattern(b.GetPattern())
+	return bad == "" && wrong == "" && p.Overlaps(q)
+}
