@@ -127,6 +127,7 @@ func (g *historyGuard) appendConflict(mark *commitMark, r *raft.AppendEntriesReq
 		}
 		switch ours := g.stored(e.Index); {
 		case ours == nil:
+		case ours.Term == e.Term && ours.AppendedAt.Equal(e.AppendedAt): // one append; digests find a copy that was altered
 		case ours.Term == e.Term && (ours.Type != e.Type || !bytes.Equal(ours.Data, e.Data)):
 			return fmt.Sprintf("its entry %d has other contents, because term %d had two elections", e.Index, e.Term)
 		case ours.Term != e.Term && g.aboveSnapshots(e.Index):
