@@ -112,6 +112,7 @@ type Node struct {
 	restores  *watchedFSM
 	stores    Stores // as raft sees them, without its cache
 	cuts      *guardedLog
+	cachedLog raft.LogStore // raft's cache above cuts
 	marker    commitMarker
 	history   historyGuard
 	sentinel  *sentinel
@@ -229,7 +230,8 @@ func (n *Node) startRaft() (err error) {
 	}()
 	config := raftConfig(n.cfg)
 	config.Logger = n.transport.raftLog
-	n.raft, err = raft.NewRaft(config, n.restores, raftLog(n.stores.Log), n.stores.Stable, n.stores.Snapshots, n.transport)
+	n.cachedLog = raftLog(n.stores.Log)
+	n.raft, err = raft.NewRaft(config, n.restores, n.cachedLog, n.stores.Stable, n.stores.Snapshots, n.transport)
 	if err != nil {
 		return storeError(n.stores.Where, fmt.Errorf("start raft: %w", err))
 	}
@@ -280,6 +282,11 @@ func (n *Node) prepare(s Stores) error {
 	if cleared {
 		n.log.Warn("the log disagreed with the newest snapshot and was emptied: nothing of it ever committed (hashicorp/raft#697)",
 			"snapshot", snap.Index)
+	}
+	if snap != nil { // the process may have ended in the middle of an install
+		if err := dropReplacedLog(s.Log, snap.Index); err != nil {
+			return storeError(s.Where, err)
+		}
 	}
 	return followsOn(s, snap, n.cfg.ID)
 }

@@ -124,6 +124,17 @@ func clearDivergentLog(log raft.LogStore, snap *raft.SnapshotMeta) (cleared bool
 	return false, nil
 }
 
+// dropReplacedLog empties a log that ends before an installed snapshot. Raft would keep its last entries, which may
+// never have committed, and as a leader it would send them to a node that is far behind as if they had.
+func dropReplacedLog(log raft.LogStore, snapshotIndex uint64) error {
+	first, firstErr := log.FirstIndex()
+	last, lastErr := log.LastIndex()
+	if err := errors.Join(firstErr, lastErr); err != nil || last == 0 || last >= snapshotIndex {
+		return err
+	}
+	return log.DeleteRange(first, last)
+}
+
 // firstAbove finds the first entry above a hole.
 func firstAbove(log raft.LogStore, hole, last uint64) (uint64, error) {
 	var entry raft.Log

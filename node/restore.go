@@ -95,6 +95,9 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 				"that never committed, and the Raft library does not get past them (hashicorp/raft#697)", index, loopRestores),
 			Hint: "start the node again: at its start it empties such a log, and then it catches up; nothing acknowledged is lost"})
 	}
+	if known && w.n.opened.Load() { // raft's main goroutine waits for this call, so it appends nothing meanwhile
+		return dropReplacedLog(w.n.cachedLog, index)
+	}
 	return nil
 }
 
