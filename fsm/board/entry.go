@@ -256,8 +256,11 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 	if w.forClaim != nil {
 		e.Late = addPartial(x, w.forClaim, w.key)
 	}
+	before := x.LiveBytes()
 	x.PutEntry(e, space.Mode == boardpb.Mode_MODE_APPEND)
-	if replaces {
+	if replaces && x.AtLevel(state.Level3) { // at the memory budget the key may still have all its history
+		x.ShrinkTo(w.key, before)
+	} else if replaces {
 		x.KeepOnlyNewest(w.key)
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {

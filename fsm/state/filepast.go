@@ -12,7 +12,8 @@ var fileChangeTable = new(plainTable[*boardpb.FileChange]) // constant: by numbe
 
 // keepFileChange adds a step to the files' history, and lets the oldest go: the history has a
 // number of steps, a part of the board's bytes, and nothing that the board has no room for. Only the
-// last is told, as of keys.
+// last is told, as of keys. At the memory budget it stops growing, because an edit that does not grow
+// its file is never refused.
 func (x *Txn) keepFileChange(old, f *boardpb.File, op boardpb.FileOp) {
 	h := &x.head.files
 	c := &boardpb.FileChange{Number: h.nextChange, File: f.Number, Version: f.Version, Rev: f.Rev, Op: op}
@@ -20,12 +21,16 @@ func (x *Txn) keepFileChange(old, f *boardpb.File, op boardpb.FileOp) {
 	if old != nil {
 		c.Before = withText(old, "")
 	}
+	mostBytes := x.b.maxBytes() / FileHistoryPart
+	if x.s.atBudget() {
+		mostBytes = min(mostBytes, h.changeBytes)
+	}
 	h.nextChange++
 	h.changeBytes += FileChangeBytes(c)
 	x.head.liveBytes += FileChangeBytes(c)
 	fileChangeTable.put(x, revKey(c.Number, ""), c, false)
 	x.dropFileChanges(func(*boardpb.FileChange) bool {
-		return h.nextChange-h.oldestChange > MaxFileChanges || h.changeBytes > x.b.maxBytes()/FileHistoryPart
+		return h.nextChange-h.oldestChange > MaxFileChanges || h.changeBytes > mostBytes
 	})
 	x.gaveUp(x.dropFileChanges(func(*boardpb.FileChange) bool { return x.head.liveBytes > x.b.maxBytes() }))
 }

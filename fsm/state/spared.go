@@ -52,7 +52,8 @@ func splitRef(ref string) (key string, version uint64) {
 // isNamed tells whether an item names a version of k. Only two can: the item under the same key, and the
 // one that the version was written for. Whoever deletes a key gives up what it held.
 func isNamed(k *Key, key string, version uint64, writtenFor string, lease func(key string) *boardpb.Lease) bool {
-	if k == nil || version <= k.deleted() {
+	// A restored input may have the number of a dropped tombstone, which a node that loaded a snapshot does not know.
+	if k == nil || version < k.deleted() {
 		return false
 	}
 	same := func(ref string) bool {

@@ -304,6 +304,16 @@ func (x *Txn) KeepOnlyNewest(key string) {
 	entryTable.put(x, key, next, false)
 }
 
+// ShrinkTo gives up the oldest versions of a key that this Txn wrote, until the board has at most so many
+// live bytes. The newest version stays, and so do those that items name.
+func (x *Txn) ShrinkTo(key string, liveBytes uint64) {
+	next := newKey(x.Key(key))
+	for len(next.versions) > 1 && x.head.liveBytes > liveBytes {
+		x.dropOldest(key, next)
+	}
+	entryTable.put(x, key, next, false)
+}
+
 // LoopCount is how many loops the board remembers.
 func (x *Txn) LoopCount() int { return loopTable.on(x.b).len() }
 
