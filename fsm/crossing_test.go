@@ -50,7 +50,7 @@ func TestInputPassesAtItsLimitAndIsRefusedAbove(t *testing.T) {
 		{credential + `certificate:"c"} ttl_ms:%s}`, number, 10 * 365 * 86_400_000},
 		{setting(`%s`), list(`namespaces{pattern:"n%d/*" mode:MODE_APPEND}`), state.MaxNamespaces},
 		{setting(`max_value_bytes:%s`), number, state.MaxValueBytes},
-		{setting(`max_board_bytes:%s`), number, state.MaxBoardBytes},
+		{setting(`max_board_bytes:%s`), number, boardpb.WholeBudget},
 		{setting(`history_versions:%s`), number, state.MaxHistoryVersions},
 		{setting(`max_changes:%s`), number, state.MaxChanges},
 		{setting(`max_notes:%s`), number, state.MaxNotes},
