@@ -49,7 +49,7 @@ func TestTranscripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "shutdown": cmdShutdown,
 			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape,
-			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript,
+			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript, "workbook": cmdWorkbook,
 		},
 	})
 }
