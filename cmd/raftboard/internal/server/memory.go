@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/internal/platform"
 	"raftboard/internal/units"
 	"raftboard/transport"
@@ -15,6 +16,9 @@ import (
 // largePagesFrom is the least memory at which a node asks for large pages. They are not given back in
 // parts, so a smaller node could hold more than its limit.
 const largePagesFrom = 4 << 30
+
+// leastMemory is the lowest --memory. Less is a forgotten unit, and would shrink the whole cluster's budget to nothing.
+const leastMemory = 64 << 20
 
 // mebibytes is a flag that counts MiB, and also takes a size with its unit.
 type mebibytes uint64
@@ -38,13 +42,17 @@ func declareMemory(fs *pflag.FlagSet, cfg *transport.Config) {
 
 // fitToMemory finds out how much memory the node has, unless --memory says so, and makes the garbage collector
 // keep below that. Without a limit the heap would grow to twice the state between two collections.
-func fitToMemory(cfg *transport.Config) {
+func fitToMemory(cfg *transport.Config) error {
+	if cfg.Memory > 0 && cfg.Memory < leastMemory {
+		return exitcode.Usagef("give the size with its unit, as in --memory 8GiB",
+			"--memory is %s, and a node needs at least %s", units.Size(cfg.Memory), units.Size(leastMemory))
+	}
 	if cfg.Memory == 0 {
 		var err error
 		if cfg.Memory, err = platform.Memory(); err != nil {
 			cfg.Logger.Warn("the memory of this machine is not known, so the cluster's memory budget does not follow it",
 				"error", err, "hint", "give it with --memory")
-			return
+			return nil
 		}
 	}
 	if cfg.Memory >= largePagesFrom {
@@ -53,4 +61,5 @@ func fitToMemory(cfg *transport.Config) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(min(cfg.Memory, 1<<62) / 5 * 4)) // the rest is for the program's code and the kernel's buffers
 	}
+	return nil
 }

@@ -251,7 +251,9 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if err := platform.CheckNodeSupport(); err != nil {
 		return err
 	}
-	fitToMemory(&cfg)
+	if err := fitToMemory(&cfg); err != nil {
+		return err
+	}
 	signals := watchSignals(cfg.Logger) // before the start: a second signal ends that, too
 	defer signals.stop()
 	var err error
