@@ -80,6 +80,15 @@ func TestReleasedNodesRefuseWhatIsNewWithAdvice(t *testing.T) {
 	}
 }
 
+func TestAReleasedNodeStillExportsForACallerWhoAcceptsAStaleCopy(t *testing.T) {
+	t.Parallel()
+	old := startCluster(t, 1, oldBinary)
+	old.run(oldBinary, "post claims/kept 1")
+	if file := old.run(newBinary, "board snapshot default --consistency stale"); !strings.Contains(file, "claims/kept") {
+		t.Errorf("the export lacks the item: %s", file)
+	}
+}
+
 func TestAMixedClusterRefusesABackupOfAHigherLevelOnEveryNode(t *testing.T) {
 	t.Parallel()
 	fresh := startCluster(t, 1, newBinary)
