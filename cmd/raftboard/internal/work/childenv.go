@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -31,8 +32,11 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanU
 	env = append(a.connectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		"RAFTBOARD_NEEDS_FILE="+needs)
-	if list := urls.current(held.Context()); list != "" {
-		env = append(env, "RAFTBOARD_URL="+list)
+	if urls != nil { // an inherited URL belongs to another cluster, so it must go even if none is found
+		env = slices.DeleteFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "RAFTBOARD_URL=") })
+		if list := urls.current(held.Context()); list != "" {
+			env = append(env, "RAFTBOARD_URL="+list)
+		}
 	}
 	return env, cleanUp, nil
 }
@@ -87,9 +91,6 @@ func (a *app) urlsToFind() *nodeURLs {
 
 // current returns the URLs, separated by commas. It keeps the old ones if no node answers.
 func (u *nodeURLs) current(ctx context.Context) string {
-	if u == nil {
-		return ""
-	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if time.Since(u.asked) > urlsLast {
