@@ -111,7 +111,7 @@ func (j *jsonRows) readDocument(start, end int) error {
 	}
 	err := j.addJSON(line, document)
 	if fault, is := errors.AsType[*Error](err); is && advice != "" {
-		fault.Hint = advice
+		fault.Hint = advice + "; if the whole file is one row, " + fault.Hint
 	} else if advice != "" {
 		j.note("the whole file is one row; %s", advice)
 	}

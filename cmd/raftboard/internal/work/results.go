@@ -120,25 +120,9 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	case notDone > 0:
 		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
 	case totals.done == 0 && !removed:
-		a.console.Warn("no item matches %s%s", pattern, a.nestedAdvice(ctx, b, pattern))
-		return nil
-	}
-	if advice := a.nestedAdvice(ctx, b, pattern); advice != "" {
-		a.console.Warn("note: %s matches one level of keys%s", pattern, advice)
+		a.console.Warn("no item matches %s", pattern)
 	}
 	return nil
-}
-
-// nestedAdvice names the pattern for the items that lie deeper than a pattern such as claims/* reaches.
-func (a *app) nestedAdvice(ctx context.Context, b *client.Board, pattern string) string {
-	if !strings.HasSuffix(pattern, "/*") {
-		return ""
-	}
-	queue, _, err := b.Queue(ctx, pattern+"/**", a.remote.Reading())
-	if notDone, _ := jsonform.Unfinished(queue.GetCounts()); err != nil || notDone+queue.GetCounts().GetDone() == 0 {
-		return "" // the board or the credential has no such keys
-	}
-	return "; there are items with nested keys, which '" + pattern + "*' matches too"
 }
 
 func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, f resultFlags, take func(*wirepb.ItemResult) error) (totals resultTotals, err error) {
