@@ -33,6 +33,16 @@ func TestMaxAttemptsIsRefusedAtFeatureLevel2(t *testing.T) {
 	})
 }
 
+func TestGeneration0BesideALeaseHandleMeansTheHandlesGeneration(t *testing.T) {
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", threeItems)
+		query := "?generation=0&lease=" + c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
+		c.call(200, "PUT /keys/claims/a"+query+"&if_version=1", "1")
+		c.call(200, "POST /append/claims/a"+query, "2")
+		c.call(200, "DELETE /keys/claims/a"+query, "")
+	})
+}
+
 func TestAGivenZeroIsNotTakenForAnAbsentCondition(t *testing.T) {
 	run(t, func(_ *testing.T, c *session) {
 		c.call(200, "POST /items", threeItems)
@@ -40,7 +50,7 @@ func TestAGivenZeroIsNotTakenForAnAbsentCondition(t *testing.T) {
 		c.call(200, "POST /txn", `{"ops":[{"delete":{"key":"claims/b","if_version":1}}]}`)
 		c.call(400, "POST /phase-conflicts/c-1/settle", `{"keep":true,"if_version":0}`).want(`{"field":"if_version"}`)
 		key := "/keys/claims/a?if_version=1&lease=" + c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
-		c.call(400, "PUT "+key+"&generation=0", "1").want(`{"field":"generation"}`)
+		c.call(400, "PUT "+key+"&generation=2", "1").want(`{"field":"generation"}`)
 		c.call(400, "DELETE "+key+"&generation=2", "").want(`{"field":"generation"}`)
 		c.call(200, "DELETE "+key+"&generation=1", "")
 	})

@@ -55,7 +55,7 @@ type valueInput struct {
 	Summary    string   `query:"summary" doc:"What the value says, on one line of at most 200 characters."`
 	Source     string   `query:"source" doc:"Where the value comes from."`
 	Cites      []string `query:"cite" doc:"A record that the value rests on, as KEY@VERSION."`
-	Generation *uint64  `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
+	Generation uint64   `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
 	ForClaim   *string  `query:"for_claim" doc:"The handle of a claim whose partial work this is. It is stored even after the lease has ended."`
 	underLease
 }
@@ -86,12 +86,13 @@ func (in *valueInput) operation(q *request) (*boardpb.Set, *lease.Handle, error)
 }
 
 // generationOf is the generation that a write names for its key, by the parameter or by a lease handle.
-func generationOf(key string, given *uint64, held *lease.Handle) (uint64, error) {
+// Generations begin at 1, so a 0 names none.
+func generationOf(key string, given uint64, held *lease.Handle) (uint64, error) {
 	switch {
 	case held == nil || held.Key != key:
-		return *cmp.Or(given, new(uint64)), nil
-	case given != nil && *given != held.Generation:
-		return 0, badRequest("generation", "send only the lease", "generation is %d, but the lease is of generation %d", *given, held.Generation)
+		return given, nil
+	case given != 0 && given != held.Generation:
+		return 0, badRequest("generation", "send only the lease", "generation is %d, but the lease is of generation %d", given, held.Generation)
 	}
 	return held.Generation, nil
 }
@@ -141,8 +142,8 @@ func appendItem(q *request, in *appendItemInput) (jsonform.Object, error) {
 }
 
 type deleteKeyInput struct {
-	Key        string  `path:"key"`
-	Generation *uint64 `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
+	Key        string `path:"key"`
+	Generation uint64 `query:"generation" doc:"The generation of your loop's lease of this key, instead of a handle."`
 	conditional
 	underLease
 }

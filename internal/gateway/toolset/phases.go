@@ -44,18 +44,11 @@ type phaseInput struct {
 	Wait, TTL                      seconds
 	Data                           *json.RawMessage
 	Complete                       bool
-	Generation                     *float64
+	Generation                     float64
 	DeleteKeys                     []string `json:"delete_keys"`
 	FromByte                       float64  `json:"from_byte"`
 	VersionRead                    float64  `json:"version_read"`
 	VersionSeen                    float64  `json:"version_seen"`
-}
-
-func (in phaseInput) generation() uint64 {
-	if in.Generation == nil {
-		return 0
-	}
-	return uint64(*in.Generation)
 }
 
 func readPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observation, error) {
@@ -142,7 +135,7 @@ func definePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observat
 }
 
 func lockPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observation, error) {
-	h := lease.Handle{Key: "phase:" + in.Phase, Generation: in.generation()}
+	h := lease.Handle{Key: "phase:" + in.Phase, Generation: uint64(in.Generation)}
 	switch in.Action {
 	case "reopen":
 		if _, err := a.do(ctx, &boardpb.Command{Op: &boardpb.Command_PhaseReopen{PhaseReopen: &boardpb.PhaseReopen{Phase: in.Phase}}}); err != nil {
@@ -150,7 +143,7 @@ func lockPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 		}
 		return ok("reopened phase %s.", in.Phase)
 	case "unlock":
-		if in.Generation == nil {
+		if h.Generation == 0 { // models often send 0 for an argument that they mean to leave out
 			if err := a.inLoop(ctx, func(loop *client.Loop) (err error) {
 				h.Generation, _, err = loop.Generation(ctx, h.Key)
 				return err
@@ -181,7 +174,7 @@ func lockPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 
 func writePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observation, error) {
 	op := &boardpb.PhaseWrite{Phase: in.Phase, Patch: []byte("{}"), VersionRead: new(uint64(in.VersionRead)), DeleteKeys: in.DeleteKeys,
-		Generation: in.generation(), Complete: in.Complete}
+		Generation: uint64(in.Generation), Complete: in.Complete}
 	cmd := &boardpb.Command{Op: &boardpb.Command_PhaseWrite{PhaseWrite: op}}
 	switch {
 	case in.Data != nil:
@@ -223,7 +216,7 @@ func phaseConflict(r *boardpb.Result) *client.Observation {
 
 func resolvePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observation, error) {
 	op := &boardpb.PhaseResolve{Phase: in.Phase, Local: *in.Data, VersionRead: new(uint64(in.VersionRead)), VersionSeen: uint64(in.VersionSeen),
-		Strategy: boardpb.PhaseStrategy(boardpb.PhaseStrategy_value["PHASE_STRATEGY_"+strings.ToUpper(in.Strategy)]), Generation: in.generation()}
+		Strategy: boardpb.PhaseStrategy(boardpb.PhaseStrategy_value["PHASE_STRATEGY_"+strings.ToUpper(in.Strategy)]), Generation: uint64(in.Generation)}
 	switch res, err := a.do(ctx, &boardpb.Command{Op: &boardpb.Command_PhaseResolve{PhaseResolve: op}}); {
 	case in.Strategy == "escalate" && res.GetOutcome() == boardpb.Outcome_OUTCOME_ESCALATED:
 		return ok("escalated as conflict %s. Until a supervisor decides, you can change only the other keys.", res.Field)
