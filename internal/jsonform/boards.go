@@ -36,6 +36,11 @@ func Description(board string, answer *wirepb.DescribeAnswer) Object {
 	if room := answer.GetRoom(); room != nil {
 		o.Add("room", Room(room))
 	}
+	if own := answer.GetBacklogs(); len(own) > 0 {
+		o.Add("backlogs", Each(own, func(b *boardpb.Backlog) Object {
+			return Obj("id", b.GetId(), "offset", b.GetOffset(), "total", b.GetTotal())
+		}))
+	}
 	return append(o, Settings(EffectiveSettings(h.GetSettings()), answer.GetCounts())...)
 }
 

@@ -103,6 +103,30 @@ def test_a_list_beyond_the_memory_budget_posts_nothing(binary, tmp_path):
             assert list(board.keys("claims/*")) == []
 
 
+def test_rows_that_an_earlier_run_posted_need_no_room_after_a_purge(board, configure):
+    configure("max_board_bytes=1048576")
+    items = [Item(f"claims/{n}", "x" * 50_000) for n in range(30)]
+    with pytest.raises(raftboard.Error, match=r"has taken \d+ of the 30 items"):
+        board.post_all(items, wait=0.01)
+    sent = board.counts("claims/*")["ready"]
+    configure("max_board_bytes=2097152")
+    assert board.work("claims/*", lambda lease: 1, until_empty=True, max_attempts=1).done == sent
+    board.request("POST", "purge", {"pattern": "claims/*"})
+    configure("max_board_bytes=1048576")
+    assert board.post_all(items) == Posted(30 - sent, sent)
+
+
+def test_work_and_results_warn_of_nested_items_that_their_pattern_leaves_out(board, caplog):
+    board.post("claims/gsm8k/test/0", 1)
+    warning = "claims/* is one level and leaves out nested items (1); claims/** matches them too"
+    assert board.work("claims/*", lambda lease: 1, until_empty=True, concurrency=2).done == 0
+    assert list(board.results("claims/*")) == []
+    assert caplog.messages == [warning] * 2
+    assert board.work("claims/**", lambda lease: 1, until_empty=True).done == 1
+    assert len(list(board.results("claims/**"))) == 1
+    assert caplog.messages == [warning] * 2
+
+
 def test_a_new_board_takes_nested_keys_and_large_values(board):
     large = "x" * ((512 << 10) - 2)
     assert board.post_all(Item(f"claims/gsm8k/test/{n}", large) for n in range(3)) == Posted(3)

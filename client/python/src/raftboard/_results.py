@@ -10,6 +10,7 @@ from typing import Literal
 from ._client import Client
 from ._engine import log
 from ._errors import Error
+from ._nested import warn_of_nested
 from ._records import ItemResult, Object, Record
 from ._session import get
 
@@ -76,8 +77,9 @@ class ResultCalls(Client):
             for row in heapq.merge(page["results"], page.get("unfinished", ()), key=lambda row: row["key"]):
                 yield row
             if "next" not in page:
-                return
+                break
             request = replace(request, query=request.query | {"after": page["next"]})
+        await self._run(warn_of_nested(self._session, pattern))
 
 
 async def _as_posted(rows: AsyncIterator[Object]) -> AsyncIterator[Object]:

@@ -55,11 +55,7 @@ def _compile(pattern: str) -> re.Pattern[str]:
 
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     author = client._config.name or (await client._send(get("/v1/whoami")))["principal"]
-    sizes = {
-        row["key"]: _item_bytes(row, backlog.value_bytes[row["key"]], author)
-        for body in backlog.requests
-        for row in body["items"]
-    }
+    sizes = {row["key"]: _item_bytes(row, backlog.value_bytes[row["key"]], author) for row in _unsent(backlog, board)}
     room = board.get("room") or {"board_bytes": max(0, board["max_board_bytes"] - board["bytes"])}
     if all(need <= COMFORTABLE * left for _, need, left in _demands(sizes, room)):
         return
@@ -89,6 +85,13 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
         got=need,
         limit=left,
     )
+
+
+def _unsent(backlog: Backlog, board: Object) -> list[Object]:
+    """Leave out the rows that an earlier run posted. The board skips them, even if they were purged since."""
+    list_id = backlog.requests[0]["backlog"]["id"]
+    sent = next((known["offset"] for known in board.get("backlogs", ()) if known["id"] == list_id), 0)
+    return [row for body in backlog.requests for row in body["items"]][sent:]
 
 
 async def _listing(client: Client, board: Object, backlog: Backlog) -> AsyncIterator[Object]:

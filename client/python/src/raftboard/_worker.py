@@ -15,6 +15,7 @@ from ._engine import PARTING_TIME, backoff, first, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import MAX_WAIT, ChainedClaim, Claim, with_reason
 from ._lease import AsyncLease
+from ._nested import warn_of_nested
 from ._records import encode, given, millis
 from ._session import Request, get
 
@@ -83,7 +84,7 @@ class Worker:
     def __post_init__(self) -> None:
         self._stopped = False
         self._error: BaseException | None = None
-        self._interrupted = self._warned = False
+        self._interrupted = self._warned = self._looked_below = False
         self._offer_limit_at = 0.0
         self._working: dict[Claim, str] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
@@ -183,6 +184,9 @@ class Worker:
         count_at = 0.0
         while not self._stopping:
             await asyncio.sleep(STOP_POLL)
+            if not self._looked_below:
+                await warn_of_nested(self.client._session, self.pattern)
+                self._looked_below = True
             if self.until_empty and now() >= count_at:
                 began = now()
                 with suppress(Unavailable, RateLimited):  # The claim beside this reports an outage.

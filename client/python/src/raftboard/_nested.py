@@ -1,0 +1,21 @@
+"""Warns of items that a pattern of one level leaves out."""
+
+import asyncio
+from contextlib import suppress
+
+from ._engine import log
+from ._errors import Error
+from ._session import Session, get
+
+TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
+STATUSES = ("ready", "delayed", "blocked", "held", "parked", "done")
+
+
+async def warn_of_nested(session: Session, pattern: str) -> None:
+    if not pattern.endswith("/*"):
+        return
+    with suppress(Error, TimeoutError):  # A board without nested keys refuses, and needs no warning.
+        queue = await asyncio.wait_for(session.send(get("queue", pattern=pattern + "/**")), TIMEOUT)
+        if nested := sum(queue["counts"][status] for status in STATUSES):
+            message = "%s is one level and leaves out nested items (%d); %s* matches them too"
+            log.warning(message, pattern, nested, pattern)
