@@ -173,7 +173,7 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 	for _, b := range boards {
 		r, err := a.restoreBoard(ctx, c, b, there[b.Name()].GetIncarnation())
 		if err != nil {
-			return errors.Join(a.printRestored(view), err)
+			return errors.Join(a.printRestored(view), explainNoRoom(err, b.Name(), there[b.Name()]))
 		}
 		was := there[b.Name()].GetIncarnation()
 		o := render.Obj("board", b.Name(), "rev", r.GetRev(), "incarnation", r.GetIncarnation(), "saved_rev", b.Rev())
@@ -183,6 +183,20 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 	}
 	// Credentials come last, so that no worker gets in before its board is back.
 	return errors.Join(a.printRestored(view), a.restoreCredentials(ctx, c, credentials))
+}
+
+// explainNoRoom rewords the memory budget's refusal of a restore over the board old. The usual advice
+// to purge would delete results and still leave too little room.
+func explainNoRoom(err error, name string, old *wirepb.BoardRow) error {
+	refused, is := errors.AsType[*exitcode.Refused](err)
+	if !is || refused.Result.GetField() != boardpb.FieldMemoryBudget || old.GetIncarnation() == "" {
+		return err
+	}
+	r := proto.CloneOf(refused.Result)
+	r.Message += fmt.Sprintf("; board %s, which the restore replaces, keeps its %s until the upload is complete", name, render.Bytes(old.GetMemoryBytes()))
+	r.Hint = fmt.Sprintf("save the board with raftboard board snapshot %s --to FILE, delete it with raftboard board delete %[1]s, and restore again; "+
+		"if the saved board is too large even then, raise the budget with raftboard node settings memory_budget=SIZE", nextstep.Quote(name))
+	return &exitcode.Refused{Result: r}
 }
 
 func (a *app) printRestored(view render.View) error {
