@@ -57,6 +57,27 @@ func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns
 		"the file is ambiguous: a quote opens a cell that ends in line %d, but the lines in it look like rows", line+1+strings.Count(rest, "\n"))
 }
 
+// addSpanning counts the cells of a record that span lines.
+func (t *tally) addSpanning(line int, cells []string) {
+	for _, cell := range cells {
+		if strings.Contains(cell, "\n") {
+			t.add(line)
+		}
+	}
+}
+
+// noteSpanning reports every cell of several lines, because checkSwallowed cannot tell all of them from rows between stray quotes.
+func (r *reader) noteSpanning(cells tally) {
+	if cells.rows == 0 {
+		return
+	}
+	note := r.noteLoss
+	if r.opts.Quoting == QuotingStandard { // the user has said that they are cells
+		note = r.note
+	}
+	note("quoted cells span several lines (%v); if each line is a row and quotes are ordinary text, add --quoting none", cells)
+}
+
 // shapeOf reduces each run of letters or digits to one sign, so that task-7 and task-12 are alike.
 func shapeOf(cell string) string {
 	var shape []rune

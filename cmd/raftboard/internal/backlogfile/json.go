@@ -38,7 +38,7 @@ func (r *reader) readJSON(text string, format Format) (err error) {
 		err = j.readSequence(start)
 	}
 	if j.nonFinite.rows > 0 {
-		r.note(`JSON has only finite numbers, so NaN is stored as null and Infinity as "Infinity" (%v)`, j.nonFinite)
+		r.noteLoss(`JSON has only finite numbers, so NaN is stored as null and Infinity as "Infinity" (%v)`, j.nonFinite)
 	}
 	return err
 }

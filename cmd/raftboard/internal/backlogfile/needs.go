@@ -76,7 +76,7 @@ func (r *reader) resolveNeeds() error {
 		r.file.KeyOfID = func(id string) string { return key.expand(func(int) string { return id }) }
 	}
 	if r.looseLinks.rows > 0 {
-		r.note("links of the types related, discovered-from and parent-child block nothing, so they are not needs (%v)", r.looseLinks)
+		r.noteLoss("links of the types related, discovered-from and parent-child block nothing, so they are not needs (%v)", r.looseLinks)
 	}
 	const hint = `list ids of rows or whole keys; the ids are the key's only column, or else the column "id"`
 	for i, item := range r.file.Items {

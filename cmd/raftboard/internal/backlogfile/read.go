@@ -32,6 +32,7 @@ type File struct {
 	Items  []*boardpb.Item
 	Lines  []int    // the line in which each item's row starts
 	Notes  []string // guesses that the user should see
+	Losses []string // the notes that tell of data which was changed or left out
 	// KeyOfID makes the key of an item that is not in the file. It is nil if an id is not enough for that.
 	KeyOfID func(id string) string
 }
@@ -81,7 +82,7 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 		return nil, err
 	}
 	if r.equalRows.rows > 0 {
-		r.note("rows that equal an earlier one get its key, so they are posted once (%v); {@row} in --key keeps them apart", r.equalRows)
+		r.noteLoss("rows that equal an earlier one get its key, so they are posted once (%v); {@row} in --key keeps them apart", r.equalRows)
 	}
 	file := r.file // a copy, so that the reader's maps can be freed
 	return &file, nil
@@ -166,6 +167,12 @@ func newReader(opts Options, lim limits) *reader {
 
 func (r *reader) note(format string, args ...any) {
 	r.file.Notes = append(r.file.Notes, fmt.Sprintf(format, args...))
+}
+
+// noteLoss is note for a guess that changes data or leaves some out.
+func (r *reader) noteLoss(format string, args ...any) {
+	r.note(format, args...)
+	r.file.Losses = append(r.file.Losses, fmt.Sprintf(format, args...))
 }
 
 // add makes the item of a row. The cells are in the order of the names that locate got last.

@@ -82,14 +82,15 @@ func (e example) read(t testing.TB) (*File, error) {
 
 func goodFiles() []example {
 	needs, table := Options{NeedsFrom: "after"}, Options{Format: CSV}
+	const spans = " | quoted cells span several lines (1, the first in line 2); if each line is a row and quotes are ordinary text, add --quoting none"
 	return []example{
 		{text: "", want: ""},
 		{text: "id,p\na,NaN\n", opts: Options{PriorityFrom: "p"}, want: `2 c/a {"id":"a","p":"NaN"}`},
 		{text: "PAR1\n", key: "c/{line}", want: `1 c/PAR1 "PAR1"`},
 		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingNone}, want: `2 c/1 {"id":"1","t":"\"a"} | 3 c/2 {"id":"2","t":"b\""}`},
-		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}`},
-		{text: "id\tt\n1\t\"if x:\n\ty\"\n", want: `2 c/1 {"id":"1","t":"if x:\n\ty"}`},
-		{text: "id,t\na,\"Dear Bo\nwell, yes\"\n", want: `2 c/a {"id":"a","t":"Dear Bo\nwell, yes"}`},
+		{text: "id\tt\n1\t\"a\n2\tb\"\n", opts: Options{Quoting: QuotingStandard}, want: `2 c/1 {"id":"1","t":"a\n2\tb"}` + spans},
+		{text: "id\tt\n1\t\"if x:\n\ty\"\n", want: `2 c/1 {"id":"1","t":"if x:\n\ty"}` + spans},
+		{text: "id,t\na,\"Dear Bo\nwell, yes\"\n", want: `2 c/a {"id":"a","t":"Dear Bo\nwell, yes"}` + spans},
 		{text: "by\nA, B\nC; D\n", key: "c/{@row}", opts: Options{Delimiter: "\n"}, want: `2 c/1 {"by":"A, B"} | 3 c/2 {"by":"C; D"} | line 1 names the columns: "by"`},
 		{text: `{"n":2,"my data":[{"id":1},{"id":2}]}`, key: "c/{@row}",
 			want: `1 c/1 {"n":2,"my data":[{"id":1},{"id":2}]} | the whole file is one row; --rows-from 'my data' posts the elements of that array instead (2)`},
@@ -114,7 +115,7 @@ func goodFiles() []example {
 			want: `2 c/12345678901234567890 {"ID":12345678901234567890,"x":1.10} | 4 c/b {"id":"b"}`},
 		{text: "[1]\n[2]\n", key: "c/{@row}", want: `1 c/1 [1] | 2 c/2 [2]`},
 		{text: "Job ID,t\na,\"1\n\"\"2\"\"\"\nb,5\" disk\n", key: "c/{job_id}",
-			want: `2 c/a {"Job ID":"a","t":"1\n\"2\""} | 4 c/b {"Job ID":"b","t":"5\" disk"}`},
+			want: `2 c/a {"Job ID":"a","t":"1\n\"2\""} | 4 c/b {"Job ID":"b","t":"5\" disk"}` + spans},
 		{text: "id\tt\na\t\"x\" y\n", want: `2 c/a {"id":"a","t":"\"x\" y"}`},
 		{text: "id,t\na,1;2;3\nb,1;2;3\nc,1;2;3\n", key: "c/{@row}", opts: table,
 			want: `2 c/1 {"id":"a","t":"1;2;3"} | 3 c/2 {"id":"b","t":"1;2;3"} | 4 c/3 {"id":"c","t":"1;2;3"} | line 1 names the columns: "id, t"`},

@@ -19,8 +19,10 @@ func (r *reader) readTable(l layout) error {
 		return err
 	}
 	if len(l.titles) > 0 {
-		r.note("line %d is the header, and the text above it is skipped; --header-line names another line", l.header.line)
+		r.noteLoss("line %d is the header, and the text above it is skipped; --header-line names another line", l.header.line)
 	}
+	var spanning tally
+	spanning.addSpanning(l.header.line, header)
 	for i, name := range header {
 		header[i] = strings.TrimSpace(name)
 		s.trim = s.trim || header[i] != name // "id, name" shows that spaces are only layout
@@ -49,6 +51,7 @@ func (r *reader) readTable(l layout) error {
 		if err := r.checkSwallowed(line, record, s.delimiter, len(header)); err != nil {
 			return err
 		}
+		spanning.addSpanning(line, cells)
 		switch filled := width(cells); {
 		case filled == 0:
 			continue
@@ -84,11 +87,14 @@ func (r *reader) readTable(l layout) error {
 	if slices.Contains([]string{"total", "totals", "grandtotal", "sum"}, strings.TrimSuffix(foldName(lastLabel), ":")) {
 		r.note("line %d looks like a row of totals, but it becomes an item like any other row", r.file.Lines[len(r.file.Lines)-1])
 	}
+	if !s.isSheet {
+		r.noteSpanning(spanning)
+	}
 	if short.rows > 0 {
-		r.note("rows with fewer cells than the header get empty ones (%v)", short)
+		r.noteLoss("rows with fewer cells than the header get empty ones (%v)", short)
 	}
 	if repeated.rows > 0 {
-		r.note("rows that repeat the header are skipped (%v)", repeated)
+		r.noteLoss("rows that repeat the header are skipped (%v)", repeated)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (r *reader) encodingOf(raw string) (encoding.Encoding, error) {
 	if bad < 0 || strings.ContainsFunc(raw, func(c rune) bool { return c >= utf8.RuneSelf && c != utf8.RuneError }) {
 		return unicode.UTF8, nil
 	}
-	r.note("line %d is not UTF-8, so the file is read as Windows-1252 (Latin-1); --encoding names another encoding", lineAt(raw, bad))
+	r.noteLoss("line %d is not UTF-8, so the file is read as Windows-1252 (Latin-1); --encoding names another encoding", lineAt(raw, bad))
 	return charmap.Windows1252, nil
 }
 

@@ -114,8 +114,8 @@ func refuseBinary(raw string) error {
 		offset            int
 		magic, name, hint string
 	}{
-		{0, "PAR1", "a Parquet file", convert + `pandas.read_parquet(FILE).to_json("rows.jsonl", orient="records", lines=True)`},
-		{0, "ARROW1", "an Arrow file", convert + `pandas.read_feather(FILE).to_json("rows.jsonl", orient="records", lines=True)`},
+		{0, "PAR1", "a Parquet file", convert + `duckdb -c "COPY (SELECT * FROM read_parquet('FILE')) TO 'rows.jsonl' (FORMAT json)"`},
+		{0, "ARROW1", "an Arrow file", convert + `DuckDB in Python: t = pyarrow.feather.read_table(FILE); duckdb.sql("COPY t TO 'rows.jsonl' (FORMAT json)")`},
 		{0, "SQLite format 3", "an SQLite database", "export the rows first, for example with sqlite3 -json FILE 'select * from TABLE'"},
 		{0, "\xd0\xcf\x11\xe0", "an .xls workbook, or a workbook with a password", "save it as .xlsx without a password, or as CSV"},
 		{0, "\x28\xb5\x2f\xfd", "compressed with zstd", "unpack it with zstd -d first"},

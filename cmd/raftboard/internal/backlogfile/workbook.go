@@ -66,7 +66,7 @@ func (r *reader) checkArchive(raw string) error {
 		}
 	}
 	if uncomputed != "" {
-		r.note("the workbook has formulas without a stored result, which are read as empty (the first in cell %s); saving it in a spreadsheet program computes them", quote(uncomputed))
+		r.noteLoss("the workbook has formulas without a stored result, which are read as empty (the first in cell %s); saving it in a spreadsheet program computes them", quote(uncomputed))
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (r *reader) sheetRows(raw string) (rows [][]string, err error) {
 		r.note("rows that are hidden or filtered out become items too (%v)", hidden)
 	}
 	if cells.long.rows > 0 {
-		r.note("a spreadsheet keeps 15 digits of a number, so longer ones may have been rounded; store ids as text (%v)", cells.long)
+		r.noteLoss("a spreadsheet keeps 15 digits of a number, so longer ones may have been rounded; store ids as text (%v)", cells.long)
 	}
 	return rows, stored.Error()
 }
@@ -200,11 +200,11 @@ func (r *reader) chooseSheet(book *excelize.File) (string, error) {
 				fitting = append(fitting, sheet)
 			}
 		} else if has {
-			r.note("the hidden sheet %s is skipped; --sheet reads it", quote(sheet))
+			r.noteLoss("the hidden sheet %s is skipped; --sheet reads it", quote(sheet))
 		}
 	}
 	if len(filled) > 1 && len(fitting) == 1 {
-		r.note("only the sheet %s has the named columns, so the others are skipped; --sheet names another", quote(fitting[0]))
+		r.noteLoss("only the sheet %s has the named columns, so the others are skipped; --sheet names another", quote(fitting[0]))
 		return fitting[0], nil
 	}
 	if len(filled) > 1 {

@@ -75,8 +75,13 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 // Warn says something on stderr that is no error.
 func (con *Console) Warn(format string, args ...any) {
 	if !con.g.Quiet {
-		_, _ = fmt.Fprintln(con.SafeErr(), fmt.Sprintf(format, args...))
+		con.WarnOfLoss(format, args...)
 	}
+}
+
+// WarnOfLoss says that data is missing or was changed. --quiet does not silence it.
+func (con *Console) WarnOfLoss(format string, args ...any) {
+	_, _ = fmt.Fprintln(con.SafeErr(), fmt.Sprintf(format, args...))
 }
 
 // warnEnded reports a lease of --loop that ended, whichever answer brought the news.

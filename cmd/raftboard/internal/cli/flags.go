@@ -101,7 +101,7 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.StringVar(&g.As, "as", "", "your name, or NAME:ROLE to have only that role (default: the name of the system's user)")
 	fs.StringVarP(&g.output, "output", "o", "table", strings.Join(render.Forms(), ", "))
 	fs.BoolVar(&g.noHeaders, "no-headers", false, "no line of column names")
-	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "no hints, warnings and progress on stderr")
+	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "no hints, warnings and progress on stderr, except notices of lost data")
 	fs.BoolVarP(&g.Verbose, "verbose", "v", false, "say on stderr which node is used")
 	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "longest time for one call; without a leader, --leader-wait")
 	fs.DurationVar(&g.leaderWait, "leader-wait", 0, "how long a read or write waits while no node leads; 0 means 4s")

@@ -63,7 +63,20 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 	if _, is := errors.AsType[nodeRefusal](err); is {
 		e.Result.Hint = step.Shell()
 	}
+	if r := e.Result; r.Code == boardpb.Code_CODE_NO_LEASE && step.Name != "other_work" && rep.gaveGeneration0() {
+		r.Message = "--gen 0 names no lease of " + r.Key + ", because generations begin at 1"
+		r.Hint = "give --gen the generation that you were granted, or leave --gen out to use that of --loop or run"
+	}
 	return step.Name
+}
+
+// gaveGeneration0 tells --gen 0 from a call without --gen, which look the same to the board.
+func (rep Reporter) gaveGeneration0() bool {
+	if rep.Console.Command == nil {
+		return false
+	}
+	gen := rep.Console.Command.Flag("gen")
+	return gen != nil && gen.Changed && gen.Value.String() == "0"
 }
 
 // describeCall asks the board what makes a hint exact. If the caller is in its own way, it adds the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -98,10 +99,10 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 	}
 	if err != nil {
 		if different != "" {
-			a.console.Warn("warning: %s", different)
+			a.console.WarnOfLoss("warning: %s", different)
 		}
 		if sent := posted.New + posted.Existing; sent > 0 {
-			a.console.Warn("stopped after %d of %d rows; run the command again to post the rest", sent, len(file.Items))
+			a.console.WarnOfLoss("stopped after %d of %d rows; run the command again to post the rest", sent, len(file.Items))
 		}
 		item, named := errors.AsType[*client.ItemError](err)
 		err = cli.Refused(err)
@@ -158,7 +159,11 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 		return nil, exitcode.Usagef("--from names a file, or - for standard input", "%v", err)
 	}
 	for _, note := range file.Notes {
-		a.console.Warn("%s: %s", f.place(0), note)
+		warn := a.console.Warn
+		if slices.Contains(file.Losses, note) {
+			warn = a.console.WarnOfLoss
+		}
+		warn("%s: %s", f.place(0), note)
 	}
 	a.console.Warn("%s: read %s as %s", f.place(0), cli.CountOf(len(file.Items), "row"), file.Format)
 	return file, nil

@@ -113,7 +113,7 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 	}
 	defer a.console.SayRev(read.Rev)
 	if totals.incomplete > 0 {
-		a.console.Warn("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.incomplete, "item"))
+		a.console.WarnOfLoss("warning: the board no longer has the input or the result of %s; the output marks them as gone", cli.CountOf(totals.incomplete, "item"))
 	}
 	a.warnWithheld(totals.withheld)
 	switch removed := a.warnRemoved(totals.removed); {
@@ -173,14 +173,14 @@ func (a *app) printSpooled(spool *resultSpool, rows resultRows, summary render.O
 func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 	count := jsonform.RemovedText(removed)
 	if count != "" {
-		a.console.Warn("warning: purge or keep_done removed %s of the matching items, so their results are not in this output", count)
+		a.console.WarnOfLoss("warning: purge or keep_done removed %s of the matching items, so their results are not in this output", count)
 	}
 	return count != ""
 }
 
 func (a *app) warnWithheld(items int) {
 	if items > 0 {
-		a.console.Warn("warning: your token does not reach the result of %s; the output marks that as withheld", cli.CountOf(items, "item"))
+		a.console.WarnOfLoss("warning: your token does not reach the result of %s; the output marks that as withheld", cli.CountOf(items, "item"))
 	}
 }
 

@@ -25,7 +25,21 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		}
 		show = sheet.print
 	}
-	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) { a.warnRemoved(removed) }}
+	onBoard := 0 // counted first, because an item that is removed later is still printed
+	if f.count > 0 {
+		queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
+		if err != nil {
+			return cli.Refused(err)
+		}
+		notDone, _ := jsonform.Unfinished(queue.GetCounts())
+		onBoard = int(notDone) + int(queue.GetCounts().GetDone())
+	}
+	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) {
+		if a.warnRemoved(removed) && uint(onBoard) < f.count {
+			a.console.WarnOfLoss("warning: removed items do not count, and the board has %s left, so --count %d is not reached unless more are posted; "+
+				"--until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)
+		}
+	}}
 	printed, missed, withheld := 0, 0, 0
 	for item, failure := range b.FollowResults(ctx, pattern, opts) {
 		if err = failure; err == nil {
@@ -38,7 +52,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 			withheld++
 		} else if item.ResultGone {
 			if missed++; missed == 1 {
-				a.console.Warn("warning: the result of %s was removed before it could be read; the output marks such results as gone", item.Key)
+				a.console.WarnOfLoss("warning: the result of %s was removed before it could be read; the output marks such results as gone", item.Key)
 			}
 		}
 		if uint(printed) == f.count {
@@ -49,13 +63,13 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	if err == nil && f.untilEmpty {
 		err = a.warnNotDone(ctx, b, pattern, printed)
 	}
-	const hint = "raise keep_done or read the output faster, and post the missing rows again"
+	const hint = "raise keep_done or read the output faster, and post a file of the missing rows with --afresh, since post may skip rows that it has posted before"
 	loss := fmt.Sprintf("%d of %s were removed before they could be read, and are marked as gone", missed, cli.CountOf(printed, "result"))
 	switch {
 	case missed > 0 && err == nil:
 		return &exitcode.Error{Status: exitcode.Other, Msg: loss, Hint: hint}
 	case missed > 0:
-		a.console.Warn("warning: %s", loss)
+		a.console.WarnOfLoss("warning: %s", loss)
 	}
 	if errors.Is(err, client.ErrCompacted) {
 		return cli.Hinted(cli.Refused(err), "the output lacks the items that finished since; run the command again, which starts with all that are still on the board")
