@@ -135,7 +135,12 @@ func (r *Run) Replay() {
 func (r *Run) Settle() {
 	r.t.Helper()
 	r.must(r.ready())
-	applied := func(i int) uint64 { return r.servers.Running(i).Node().Status().Applied }
+	applied := func(i int) uint64 {
+		if server := r.servers.Running(i); server != nil {
+			return server.Node().Status().Applied
+		}
+		return 0 // the wait fails, and tells why the node is down
+	}
 	target := applied(r.leader())
 	r.must(r.servers.Await("all nodes applied what the leader had", func() bool {
 		for i := range r.servers.Count() {

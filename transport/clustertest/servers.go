@@ -66,7 +66,8 @@ type Member struct {
 	Disk   *nodetest.Disk
 	Server *transport.Server
 
-	died chan error // why the server stopped by itself; holds one
+	died      chan error // why the server stopped by itself; holds one
+	lastWords string     // why it stopped by itself
 }
 
 // Open makes the members of a new cluster. No server runs yet.
@@ -202,14 +203,14 @@ func (s *Servers) TryRestart(i int) error {
 	}
 	died := make(chan error, 1)
 	s.mu.Lock()
-	m.Server, m.died = server, died
+	m.Server, m.died, m.lastWords = server, died, ""
 	s.mu.Unlock()
 	go func() {
 		err := server.Wait()
 		s.mu.Lock()
 		byItself := s.o.Died != nil && m.Server == server
 		if byItself {
-			m.Server = nil
+			m.Server, m.lastWords = nil, fmt.Sprint(", because ", err)
 			m.Disk.Cut() // a write that hangs ends with the process
 		}
 		s.mu.Unlock()
@@ -330,7 +331,9 @@ func (s *Servers) States() (text string) {
 		name, server := s.Member(i).Name, s.Running(i)
 		switch {
 		case server == nil:
-			text += name + ": down\n"
+			s.mu.Lock()
+			text += name + ": down" + s.Members[i].lastWords + "\n"
+			s.mu.Unlock()
 		case server.Node() == nil:
 			text += name + ": no member\n"
 		default:
