@@ -26,6 +26,7 @@ func (g *guardedTransport) receive() {
 			if g.intercept != nil && g.intercept(&rpc) {
 				continue
 			}
+			rpc.Command = commitOnlyWhatMatches(rpc.Command)
 			select {
 			case g.received <- rpc:
 			case <-g.closed:
@@ -36,6 +37,19 @@ func (g *guardedTransport) receive() {
 			return
 		}
 	}
+}
+
+// commitOnlyWhatMatches lowers the commit index of an append to its last entry. The library commits up to the end
+// of the follower's own log instead. If the request holds only entries that the follower has, that log may go on
+// with entries that never committed.
+func commitOnlyWhatMatches(request any) any {
+	r, isAppend := request.(*raft.AppendEntriesRequest)
+	if !isAppend || r.LeaderCommitIndex <= r.PrevLogEntry+uint64(len(r.Entries)) {
+		return request
+	}
+	lowered := *r
+	lowered.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))
+	return &lowered
 }
 
 // malformed tells what no node of this release sends.

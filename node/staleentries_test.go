@@ -50,3 +50,39 @@ func TestALeaderNeverSendsTheEntriesThatAnInstalledSnapshotReplaced(t *testing.T
 		}
 	})
 }
+
+// After a power loss the commit mark is old, so the leader goes back and sends entries that the node has already.
+func TestAFollowerCommitsOnlyWhatItsLeaderHasShownIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, nodetest.Options{})
+		old := c.WaitLeader()
+		time.Sleep(3 * time.Second) // the founders' records
+		synced, err := old.Disk.Stores().Mark.Load()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range 30 {
+			mustPropose(t, old.Node, create(fmt.Sprintf("before%d", i)))
+		}
+		c.Isolate(old.Index)
+		for range 3 {
+			old.Node.Library().Apply([]byte("never commits"), time.Second)
+		}
+		synctest.Wait()
+		c.Crash(old.Index)
+		if err := old.Disk.Stores().Mark.Save(synced); err != nil {
+			t.Fatal(err)
+		}
+		next := c.WaitLeader(old.Index)
+		for i := range 10 {
+			mustPropose(t, next.Node, create(fmt.Sprintf("after%d", i)))
+		}
+		c.Heal()
+		c.Restart(old.Index)
+		time.Sleep(time.Minute)
+		if err := old.Died(); err != nil {
+			t.Fatalf("the old leader stopped: %v", err)
+		}
+		c.WaitSame()
+	})
+}
