@@ -90,6 +90,7 @@ func (w *queueWalk) noteServed() {
 		wait := w.waits[one.ID]
 		if wait == nil {
 			w.t.Fatalf("%s does not wait, and was answered %v", one.ID, one.R)
+			return
 		}
 		if *showWalks {
 			w.t.Logf("%s hears %v", one.ID, one.R)

@@ -52,7 +52,7 @@ func TestALeaderNeverSendsTheEntriesThatAnInstalledSnapshotReplaced(t *testing.T
 }
 
 // After a power loss the commit mark is old, so the leader goes back and sends entries that the node has already.
-func TestAFollowerCommitsOnlyWhatItsLeaderHasShownIt(t *testing.T) {
+func TestP39AFollowerCommitsOnlyWhatItsLeaderHasShownIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, nodetest.Options{})
 		old := c.WaitLeader()

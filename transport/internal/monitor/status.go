@@ -222,7 +222,7 @@ func leaderChanges(c *boardpb.ClusterRecord) (changes uint64) {
 
 // dirBytes sums the sizes of the files below a directory; what cannot be read counts nothing.
 func dirBytes(dir string) (bytes uint64) {
-	filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return nil
 		}

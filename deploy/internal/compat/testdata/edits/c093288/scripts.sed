@@ -3,14 +3,16 @@
 # A new cluster is at the highest level that its binary knows.
 s/^stdout '^FEATURE LEVEL 2\$'$/stdout '^FEATURE LEVEL [3-9]$'/
 s/^stdout '"level":2,/stdout '"level":[3-9],/
-s/knows the feature levels 1 to 2,/knows the feature levels 1 to [3-9],/
 
 # A new board takes nested keys under facts and claims, so the refused keys lie elsewhere.
 s|^exits 7 raftboard append facts/a/b |exits 7 raftboard append questions/a/b |
 s|^\(exits 7 raftboard post --from paths.txt --key\) 'claims/{line}'|\1 'jobs/{line}'|
 s|paths.txt, line 2: claims/net/http.go is in no|paths.txt, line 1: jobs/go.mod is in no|
-s|^exits 7 \(raftboard append facts/pricing/eu 1\)$|exec \1|
+s|^exits 7 raftboard append facts/pricing/eu 1$|exits 7 raftboard append questions/pricing/eu 1|
 /^stderr '''facts\/\\\*'' covers one level/d
 
 # A new board takes values of 512 KiB.
 s/\(claims\/x-large '"yes | head -c\) 70000"/\1 400000"/
+
+# A node's own snapshot file is of its level. The old command line refuses it, and names the upgrade.
+s/^exec \(raftboard snapshot restore own.snap --dry-run\)/exits 7 \1/
