@@ -134,7 +134,7 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 			rest = append(rest, d)
 		}
 	}
-	free := board.Serve(x)
+	free := board.ServeChanged(x)
 	files.Wake(x)
 	m.commit(x, free)
 	return rest
@@ -148,7 +148,7 @@ func (m *machine) commit(x *state.Txn, free []string) {
 	x.Commit()
 	for len(free) > 0 {
 		x = m.state.BeginTxn(name, nil)
-		free = board.ServeRest(x, free)
+		free = board.Serve(x, free)
 		files.Wake(x)
 		board.CountIdle(x)
 		x.Commit()
@@ -278,7 +278,7 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 		board.Refused(x, r)
 		return r
 	}
-	m.rest = board.Serve(x)
+	m.rest = board.ServeChanged(x)
 	if o := c.GetComplete(); o.GetNext() != nil {
 		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
 	}

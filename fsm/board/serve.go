@@ -8,19 +8,18 @@ import (
 	"raftboard/fsm/state"
 )
 
-// Serve answers the claims that wait for keys whose leases this Txn changed, those that wait longest
+// ServeChanged answers the claims that wait for keys whose leases this Txn changed, those that wait longest
 // first. It runs after the last operation of a command, in its commit. What GrantsPerCommit leaves is
-// returned: it belongs into commits of its own, with ServeRest, before anything else runs.
-func Serve(x *state.Txn) (rest []string) {
-	changed := x.ChangedLeases()
-	if x.AtLevel(state.Level3) {
-		return ServeRest(x, byUrgency(slices.DeleteFunc(changed, func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) })))
+// returned: it belongs into commits of its own, with Serve, before anything else runs.
+func ServeChanged(x *state.Txn) (rest []string) {
+	if !x.AtLevel(state.Level3) {
+		return serveFreeKeys(x, x.ChangedLeases())
 	}
-	return serveFreeKeys(x, namesOf(changed, func(c state.ChangedLease) string { return c.Key }))
+	return Serve(x, byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) })))
 }
 
-// ServeRest goes on with the keys that Serve left.
-func ServeRest(x *state.Txn, keys []string) (rest []string) {
+// Serve answers the claims that wait for some keys, and returns the keys that do not fit into this commit.
+func Serve(x *state.Txn, keys []string) (rest []string) {
 	if !x.AtLevel(state.Level3) {
 		return serveFreeKeys(x, keys)
 	}

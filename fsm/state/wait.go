@@ -307,8 +307,16 @@ type ChangedLease struct {
 	Lease *boardpb.Lease
 }
 
-// ChangedLeases lists the leases that this Txn has changed so far, in the order in which it did.
-func (x *Txn) ChangedLeases() []ChangedLease {
+// ChangedLeases lists the keys of LeaseChanges.
+func (x *Txn) ChangedLeases() (keys []string) {
+	for _, c := range x.LeaseChanges() {
+		keys = append(keys, c.Key)
+	}
+	return keys
+}
+
+// LeaseChanges lists the leases that this Txn has changed so far, in the order in which it did.
+func (x *Txn) LeaseChanges() []ChangedLease {
 	if waitTable.on(x.b).len() == 0 {
 		return nil // nobody asks
 	}

@@ -59,14 +59,10 @@ export function ClusterScreen() {
       cluster.memory &&
       card(
         "Largest boards",
-        table(
-          cluster.boards.toSorted((a, b) => (b.memory_bytes ?? 0) - (a.memory_bytes ?? 0)).slice(0, 5),
-          (row) => row.board,
-          [
-            ["Board", (row) => row.board, "name"],
-            ["Share of the memory budget", (row) => bytes(row.memory_bytes ?? 0), "number"],
-          ],
-        ),
+        table(cluster.boards.toSorted((a, b) => (b.memory_bytes ?? 0) - (a.memory_bytes ?? 0)).slice(0, 5), (row) => row.board, [
+          ["Board", (row) => row.board, "name"],
+          ["Share of the memory budget", (row) => bytes(row.memory_bytes ?? 0), "number"],
+        ]),
       )
     }
     ${card(
