@@ -252,7 +252,8 @@ func lostMembers(where string, was, is any) (found []string) {
 	for name, member := range at[object](was) {
 		switch now := at[any](is, name); name {
 		case "outcome", "code", "key", "version", "generation", "state", "status", "value", "input", "result", "is_error", "isError":
-			if fmt.Sprint(member) != fmt.Sprint(now) && at[object](member) == nil {
+			_, isText := member.(string) // a version that is text is that of the binary
+			if fmt.Sprint(member) != fmt.Sprint(now) && at[object](member) == nil && (name != "version" || !isText) {
 				found = append(found, fmt.Sprintf("%s.%s was %v, and is %v", where, name, member, now))
 				continue
 			}
