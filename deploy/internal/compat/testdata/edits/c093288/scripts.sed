@@ -14,5 +14,5 @@ s|^exits 7 raftboard append facts/pricing/eu 1$|exits 7 raftboard append questio
 # A new board takes values of 512 KiB.
 s/\(claims\/x-large '"yes | head -c\) 70000"/\1 400000"/
 
-# A node's own snapshot file is of its level. The old command line refuses it, and names the upgrade.
-s/^exec \(raftboard snapshot restore own.snap --dry-run\)/exits 7 \1/
+# This script reads a node's own files with the old binary, which can do so only while the level is held.
+/^serve 'serving' --data-dir d .* --tls-cert n1.crt /s/$/ --max-feature-level 2/
