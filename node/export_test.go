@@ -56,3 +56,6 @@ func (n *Node) Log(index uint64, l *raft.Log) error { return n.stores.Log.GetLog
 
 // LetTransfersHang takes the bound off TimeoutNow, so that a test can keep raft's transfer flag set.
 func (n *Node) LetTransfersHang() { n.transport.offerWait = 0 }
+
+// ErrorOrAbandoned is a constant: errorOrAbandoned for the tests.
+var ErrorOrAbandoned = errorOrAbandoned

@@ -2,7 +2,10 @@ package node
 
 import (
 	"context"
+	"reflect"
 	"sync"
+
+	"github.com/hashicorp/raft"
 )
 
 // inflight counts goroutines that wait for raft. Raft abandons some futures when it stops, so
@@ -49,4 +52,13 @@ func (i *inflight) wait(ctx context.Context) {
 	case <-idle:
 	case <-ctx.Done():
 	}
+}
+
+// errorOrAbandoned is future.Error, but returns raft.ErrRaftShutdown once ended is closed. Raft has a field
+// for that and leaves it unset in the future of an entry, so whoever waited for an abandoned one would wait for ever.
+func errorOrAbandoned(future raft.ApplyFuture, ended chan struct{}) error {
+	if v := reflect.ValueOf(future); v.Kind() == reflect.Pointer {
+		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(ended))
+	}
+	return future.Error()
 }

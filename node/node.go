@@ -113,6 +113,7 @@ type Node struct {
 	stores    Stores // as raft sees them, without its cache
 	cuts      *guardedLog
 	cachedLog raft.LogStore // raft's cache above cuts
+	raftEnded chan struct{} // closed when raft has stopped, and answers no future any more
 	marker    commitMarker
 	history   historyGuard
 	sentinel  *sentinel
@@ -190,6 +191,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.restores, n.transfer.n = &watchedFSM{FSM: n.fsm, n: n, took: -1}, n
 	n.marker.n, n.history.n, n.transport.intercept = n, n, n.history.intercept
 	n.marker.load(s.Mark)
+	n.raftEnded = make(chan struct{})
 	if err := n.prepare(s); err != nil {
 		n.end()
 		return nil, err
@@ -418,6 +420,7 @@ func (n *Node) Close(ctx context.Context) error {
 	// Raft would close the transport only after its calls have returned, and a hung peer holds them for rpcTimeout.
 	shutdown := n.raft.Shutdown()
 	stopped := errors.Join(n.transport.Close(), shutdown.Error())
+	close(n.raftEnded)
 	n.fsm.Close()
 	n.roles.end()
 	n.loops.Wait()

@@ -335,7 +335,7 @@ func (p *proposer) sendBatch(stamp *boardpb.Stamp, batch []*proposal) {
 		acknowledge(batch)
 	}
 	n.futures.Go(func() {
-		err := future.Error()
+		err := errorOrAbandoned(future, n.raftEnded)
 		n.transfer.heard(err)
 		n.clock.finish(id)
 		if err != nil {
@@ -442,7 +442,7 @@ func (p *proposer) sendLead(l lead) {
 	future := n.raft.Apply(data, maxEnqueue)
 	n.futures.Go(func() {
 		defer p.awaited.Add(-1)
-		err := future.Error()
+		err := errorOrAbandoned(future, n.raftEnded)
 		n.transfer.heard(err)
 		n.clock.finish(id)
 		if err != nil {
