@@ -5,12 +5,22 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"raftboard/cmd/raftboard/internal/server"
 )
+
+// A node begins anew only on its first thread. The test harness runs before main, and the scheduler could
+// move it to another thread meanwhile.
+var _ = func() bool {
+	if slices.Contains(os.Args, "serve") {
+		runtime.LockOSThread()
+	}
+	return true
+}()
 
 // The threads of a node have what it asked for only if it asked before they were there: what the process
 // was begun with tells.
