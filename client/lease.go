@@ -239,6 +239,8 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	id := leaseID{g.key, g.res.Generation}
 	duration := time.Duration(g.res.DurationMs) * time.Millisecond
 	left := timeLeft(g.res)
+	l.granting.Lock()
+	defer l.granting.Unlock()
 	if have := l.b.lease(id); have != nil && have.loop == l {
 		have.until(sentAt.Add(left))
 		return have

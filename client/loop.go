@@ -24,6 +24,7 @@ type Loop struct {
 	care     care // of the keeper
 
 	disowning sync.WaitGroup // claims whose callers left, until their grants are given back
+	granting  sync.Mutex     // two answers may carry the same grant, and must get the same Lease
 
 	mu     sync.Mutex
 	leases map[*Lease]bool

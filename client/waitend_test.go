@@ -1,7 +1,11 @@
 package client_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"runtime"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,4 +79,37 @@ func TestAClaimThatWaitsForAnItemIsRefusedWhenTheItemIsDeleted(t *testing.T) {
 			claim(t, ctx, other, "claims/test", time.Minute) // the refusal is not taken for the end of the loop
 		})
 	}
+}
+
+// slowContext yields whenever the client derives a lease's context from it, so that concurrent calls overlap there.
+type slowContext struct{ context.Context }
+
+func (c slowContext) Done() <-chan struct{} {
+	for range 100 {
+		runtime.Gosched()
+	}
+	return c.Context.Done()
+}
+
+// A second Lease of one grant would outlive the completion of the first, and would never hear of a loss.
+func TestConcurrentClaimsOfOneLoopForOneKeyGetOneLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, ctx := oneNodeAtLevel(t, 3), slowContext{background(t)}
+		l := openLoop(t, dial(t, cluster, "w1", cluster.Addrs()...), client.LoopOptions{})
+		const keys = 20
+		for i := range keys {
+			var claims sync.WaitGroup
+			for range 8 {
+				claims.Go(func() {
+					if _, res, err := l.Claim(ctx, fmt.Sprint("claims/", i), client.ClaimOptions{}); err != nil {
+						t.Errorf("claim: %v, %v", res, err)
+					}
+				})
+			}
+			claims.Wait()
+		}
+		if held := len(l.Leases()); held != keys {
+			t.Errorf("the loop has %d leases for %d keys", held, keys)
+		}
+	})
 }
