@@ -190,6 +190,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 		Diverged: func(index uint64, _, _ [16]byte) { n.suspect(index) }})
 	n.restores, n.transfer.n = &watchedFSM{FSM: n.fsm, n: n, took: -1}, n
 	n.marker.n, n.history.n, n.transport.intercept = n, n, n.history.intercept
+	n.transport.rewrite = n.matchSnapshotEnd
 	n.marker.load(s.Mark)
 	n.raftEnded = make(chan struct{})
 	if err := n.prepare(s); err != nil {

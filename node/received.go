@@ -26,7 +26,9 @@ func (g *guardedTransport) receive() {
 			if g.intercept != nil && g.intercept(&rpc) {
 				continue
 			}
-			rpc.Command = commitOnlyWhatMatches(rpc.Command)
+			if rpc.Command = commitOnlyWhatMatches(rpc.Command); g.rewrite != nil {
+				rpc.Command = g.rewrite(rpc.Command)
+			}
 			select {
 			case g.received <- rpc:
 			case <-g.closed:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -21,7 +22,8 @@ const (
 // watchedFSM is the state machine as raft sees it, with an eye on restores.
 type watchedFSM struct {
 	*fsm.FSM
-	n *Node
+	n   *Node
+	end atomic.Pointer[snapshotEnd] // of the newest restore
 
 	mu       sync.Mutex
 	installs []install     // the newest loopRestores of a snapshot the log contradicts
@@ -84,6 +86,7 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	if known {
 		index = opened.index
 		w.n.cuts.proved.Store(&opened.id)
+		w.end.Store(&snapshotEnd{opened.index, opened.term})
 	}
 	w.mu.Lock()
 	w.took = mono() - began

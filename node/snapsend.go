@@ -79,7 +79,7 @@ func (g *guardedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, e
 		g.sends.heard("open snapshot "+id, err)
 		return nil, nil, err
 	}
-	o := &openedSnapshot{ReadCloser: rc, id: id, index: meta.Index, sends: g.sends}
+	o := &openedSnapshot{ReadCloser: rc, id: id, index: meta.Index, term: meta.Term, sends: g.sends}
 	if g.sends != nil {
 		o.progress = &progress{n: g.sends.n, doing: "restoring a snapshot", size: meta.Size}
 		if g.sends.n.opened.Load() && g.sends.n.raft.State() == raft.Leader {
@@ -117,6 +117,7 @@ type openedSnapshot struct {
 	io.ReadCloser
 	id       string
 	index    uint64
+	term     uint64
 	sends    *sendWatch
 	progress *progress
 }

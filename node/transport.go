@@ -66,6 +66,8 @@ type guardedTransport struct {
 	offerWait time.Duration   // bounds TimeoutNow, unless it is zero
 	// intercept, unless it is nil, may answer a request in raft's place.
 	intercept func(*raft.RPC) (answered bool)
+	// rewrite, unless it is nil, returns the request that raft gets in place of a peer's.
+	rewrite func(request any) any
 
 	mu        sync.Mutex
 	announced uint64 // the newest commit
