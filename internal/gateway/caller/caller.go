@@ -19,7 +19,7 @@ type Caller struct {
 	Agent  string // the header Raftboard-Agent
 	Node   inprocess.Conn
 
-	hasCalled  atomic.Bool
+	calls      atomic.Int64
 	failedRead atomic.Pointer[wirepb.ReadResponse]
 }
 

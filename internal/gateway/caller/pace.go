@@ -15,8 +15,14 @@ const maxPaceWait = 3 * time.Second
 // later ones wait for their turn. Otherwise a request that takes more calls than the limit allows
 // in a second could never pass. c is nil for a call that belongs to no request.
 func (c *Caller) pace(ctx context.Context, call func() *boardpb.Result) *boardpb.Result {
-	if c == nil || !c.hasCalled.Swap(true) {
+	if c == nil {
 		return call()
+	}
+	if c.calls.Add(1) == 1 {
+		// A second call of this request may have overtaken the first one, and taken its turn.
+		if res := call(); res.GetCode() != boardpb.Code_CODE_LIMIT_REQUESTS || c.calls.Load() == 1 {
+			return res
+		}
 	}
 	giveUp := time.Now().Add(maxPaceWait)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(giveUp.Add(time.Second)) {
