@@ -23,6 +23,11 @@ type rollback struct {
 
 // rollBack leaves all nodes down. If the absent node led before, the writes that it missed have a term of their own.
 func rollBack(t *testing.T, absentLed bool, writes int) rollback {
+	return rollBackAfter(t, absentLed, writes, func(rollback) {})
+}
+
+// rollBackAfter calls last just before the keeper ends.
+func rollBackAfter(t *testing.T, absentLed bool, writes int, last func(rollback)) rollback {
 	c := nodetest.Start(t, nodetest.Options{Configure: func(_ int, cfg *node.Config) { cfg.TrailingLogs = 1 }})
 	first := c.WaitLeader()
 	mustPropose(t, first.Node, create("before"))
@@ -40,6 +45,7 @@ func rollBack(t *testing.T, absentLed bool, writes int) rollback {
 	r.write("lost", writes)
 	mustPropose(t, c.WaitLeader().Node, create("kept"))
 	c.WaitSame()
+	last(r)
 	kept := c.Members[r.keeper].Node.View()
 	r.keptLog, r.keptTerm = kept.Applied(), kept.Term()
 	c.Crash(r.keeper)
@@ -52,6 +58,22 @@ func (r rollback) write(prefix string, n int) {
 	for i := range n {
 		mustPropose(r.t, r.WaitLeader().Node, create(fmt.Sprintf("%s-%d", prefix, i)))
 	}
+}
+
+// reachKeptTerm holds elections if a split vote has put the keeper's term ahead. Otherwise the keeper would win the
+// next election, and the others would stop instead.
+func (r rollback) reachKeptTerm() {
+	if r.WaitLeader().Node.View().Term() >= r.keptTerm {
+		return
+	}
+	r.Eventually("the others are past the keeper's term", func() bool {
+		n := r.WaitLeader().Node
+		if n.View().Term() > r.keptTerm {
+			return true
+		}
+		_ = n.StepDown(context.Background(), "") // the next round repeats a handover that failed
+		return false
+	})
 }
 
 // compact makes the running nodes drop their logs, so that they can only send a snapshot.
@@ -113,6 +135,9 @@ func TestANodeStopsRatherThanGiveUpCommittedEntries(t *testing.T) {
 				r.Restart(r.copied)
 				r.Restart(r.absent)
 				r.write("other", 1+c.written)
+				if c.absentLed {
+					r.reachKeptTerm()
+				}
 				if c.compact {
 					r.compact()
 				}
@@ -157,8 +182,10 @@ func TestAKeeperThatWinsTheElectionStopsTheOthersAndSaysWhy(t *testing.T) {
 
 func TestTheCommitMarkOutlivesAPowerLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := rollBack(t, false, 0)
-		r.Members[r.keeper].Disk.PowerLoss()
+		r := rollBackAfter(t, false, 0, func(r rollback) {
+			time.Sleep(2 * time.Second)
+			r.Members[r.keeper].Disk.PowerLoss() // while it runs, because a node that closes syncs its mark
+		})
 		r.Restart(r.copied)
 		r.Restart(r.absent)
 		r.write("other", 1)

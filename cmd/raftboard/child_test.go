@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
@@ -10,6 +12,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"raftboard/internal/concurrent"
 )
 
 func TestAProgramBehindAShellGetsTimeToEndAfterSIGTERM(t *testing.T) {
@@ -51,6 +56,12 @@ func TestAChildCanCompleteItsItemOverHTTPSAtAnyNode(t *testing.T) {
 	token := c.run(append(operator, "token", "create", "ada", "--role", "worker")...)
 	ada := []string{"--cacert", files.CA, "--token", token, "--as="}
 	c.run(append(operator, "post", "claims/a", "1")...)
+	// A majority can work before the third node has its record, and a slow node is left out.
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for c.run(append(ada, "run", "--claim", "claims/probe/"+rand.Text(), "--", "sh", "-c", `echo "$RAFTBOARD_URL"`)...) != strings.Join(urls, ",") {
+		c.check(concurrent.Sleep(ctx, 250*time.Millisecond))
+	}
 
 	dump, proceed := filepath.Join(t.TempDir(), "env"), c.fifo()
 	worker := c.start(append(ada, "work", "claims/*", "--until-empty", "--", "sh", "-c", `env > "$0"; echo began >&2; cat "$1"`, dump, proceed)...)
@@ -62,8 +73,10 @@ func TestAChildCanCompleteItsItemOverHTTPSAtAnyNode(t *testing.T) {
 		name, value, _ := strings.Cut(line, "=")
 		env[strings.TrimPrefix(name, "RAFTBOARD_")] = value
 	}
-	if want := strings.Join(urls, ","); env["URL"] != want {
-		t.Fatalf("RAFTBOARD_URL is %q, want %q", env["URL"], want)
+	for url := range strings.SplitSeq(env["URL"], ",") {
+		if !slices.Contains(urls, url) {
+			t.Fatalf("RAFTBOARD_URL is %q, and the nodes are at %q", env["URL"], urls)
+		}
 	}
 	ca, err := os.ReadFile(env["CACERT"])
 	c.check(err)

@@ -24,7 +24,7 @@ func TestLostWrites(t *testing.T) {
 
 	c.On("n1").Run("systemctl start raftboard || true")
 	c.Eventually("(raftboard status 2>&1 || true) | grep 'lacks acknowledged writes'")
-	c.wantRefusal("raftboard status --check", "")
+	c.Eventually("! raftboard status --check > check && grep 'lacks acknowledged writes' check")
 	c.Eventually("for node in n1 n2 n3; do ssh $node journalctl; done | grep 'this node stops'")
 	c.wantText(c.follow("1. Find the node that has the writes"), "acknowledged writes are missing")
 	c.follow("2. Rebuild the cluster from that node")
