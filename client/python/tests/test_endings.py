@@ -154,14 +154,14 @@ def test_a_heartbeat_extends_the_lease_and_reports_its_loss(board):
 
 
 HANGING_WORKER = """
-import os, signal, threading
+import os, select, signal
 signal.signal(signal.SIGINT, signal.default_int_handler)
-finish = threading.Event()
-signal.signal(signal.SIGUSR1, lambda *_: finish.set())
+finished, finish = os.pipe()  # An Event has a lock, which a KeyboardInterrupt could leave held.
+signal.signal(signal.SIGUSR1, lambda *_: os.write(finish, b"."))
 
 def job(lease):
     os.write(1, b"began\\n")
-    while not finish.wait(0.1):
+    while not select.select([finished], [], [], 0.1)[0]:
         pass
 
 board.work("claims/*", job, concurrency=3, ttl=600)

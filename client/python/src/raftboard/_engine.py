@@ -131,7 +131,8 @@ async def first(*rivals: Coro[T]) -> T:
 async def linger(future: concurrent.futures.Future[Any], timeout: float | None) -> None:
     """Wait for a clean-up without ever cancelling it."""
     with suppress(TimeoutError):
-        await asyncio.wait_for(asyncio.shield(asyncio.wrap_future(future)), timeout)
+        async with asyncio.timeout(timeout):
+            await asyncio.shield(asyncio.wrap_future(future))
 
 
 class Runner:

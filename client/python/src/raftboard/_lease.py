@@ -93,8 +93,13 @@ class AsyncGrant(Grant):
 
     async def wait_lost(self, timeout: float | None = None) -> bool:
         """Wait until the lease is lost or ended, or the time is up. Return whether it is lost."""
-        with suppress(TimeoutError):
-            await self._run(asyncio.wait_for(self._held.over.wait(), timeout))
+
+        async def wait() -> None:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout):
+                    await self._held.over.wait()
+
+        await self._run(wait())
         return self.lost
 
 

@@ -15,7 +15,8 @@ async def warn_of_nested(session: Session, pattern: str) -> None:
     if not pattern.endswith("/*"):
         return
     with suppress(Error, TimeoutError):  # A board without nested keys refuses, and needs no warning.
-        queue = await asyncio.wait_for(session.send(get("queue", pattern=pattern + "/**")), TIMEOUT)
+        async with asyncio.timeout(TIMEOUT):
+            queue = await session.send(get("queue", pattern=pattern + "/**"))
         if nested := sum(queue["counts"][status] for status in STATUSES):
             message = "%s is one level and leaves out nested items (%d); %s* matches them too"
             log.warning(message, pattern, nested, pattern)
