@@ -12,7 +12,8 @@ import (
 	"raftboard/internal/nextstep"
 )
 
-// nestedNoteTimeout bounds the read behind a note. The command itself reports a cluster that does not answer.
+// nestedNoteTimeout is how long a note waits for the leader, before it takes what any node has. The command itself
+// reports a cluster without a leader.
 const nestedNoteTimeout = time.Second
 
 // notingNested makes a command whose first argument is a pattern say when that pattern leaves nested items out.
@@ -32,9 +33,12 @@ func (a *app) noteNested(ctx context.Context, pattern string) {
 	if err != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, nestedNoteTimeout)
+	quick, cancel := context.WithTimeout(ctx, nestedNoteTimeout)
 	defer cancel()
-	below, _, _ := b.Queue(ctx, pattern+"/**", client.ReadOptions{}) // a board without nested keys refuses, and needs no note
+	below, _, err := b.Queue(quick, pattern+"/**", client.ReadOptions{}) // a board without nested keys refuses, and needs no note
+	if err != nil && quick.Err() != nil {
+		below, _, _ = b.Queue(ctx, pattern+"/**", client.ReadOptions{Consistency: client.Stale})
+	}
 	c := below.GetCounts()
 	if n := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() + c.GetParked() + c.GetDone(); n > 0 {
 		a.console.Warn("note: %s is one level and leaves out %s; %s matches them too", nextstep.Quote(pattern),
