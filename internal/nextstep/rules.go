@@ -250,7 +250,7 @@ var rules = []rule{
 	{after: "rate_limited read_timeout slow_reader limit_in_flight limit_requests limit_waits limit_loops", step: "retry", tool: waitAWhile},
 	{after: "stopping", step: "stop", tool: "Stop writing and report to your user. To read what is there, " + look},
 	{after: "limit_board_bytes", when: field(boardpb.FieldMemoryBudget), step: "make_room",
-		http: "GET /v1/cluster shows which boards use it; save what you need, then remove finished items with POST /purge; an operator can raise it with PUT /v1/cluster/memory-budget"},
+		http: "GET /v1/cluster shows which boards use it; save what you need, then remove finished items with POST /purge, or earlier versions with POST /compact; an operator can raise it with PUT /v1/cluster/memory-budget"},
 	{after: "limit_board_bytes limit_boards too_many_conversations", step: "make_room"},
 	{step: "ask_operator", tool: askUser},
 }
