@@ -15,11 +15,18 @@ func (n *Node) matchSnapshotEnd(request any) any {
 	if !isAppend || end == nil || *end != (snapshotEnd{r.PrevLogEntry, r.PrevLogTerm}) || n.history.stored(end.index) != nil {
 		return request
 	}
-	// A log that goes on in an older term never committed, and clearDivergentLog removes it.
+	// A log that goes on in an older term never committed, and clearDivergentLog removes it at the next start.
 	if next := n.history.stored(end.index + 1); next == nil || next.Term < end.term {
 		return request
 	}
 	matched := *r
 	matched.PrevLogEntry, matched.PrevLogTerm = 0, 0
 	return &matched
+}
+
+// takesAppendAfter tells whether this node can check an append that follows an entry of its past. If it cannot, a leader
+// that is sent back there goes on to a snapshot, which may be too old to help.
+func (n *Node) takesAppendAfter(index uint64) bool {
+	end := n.restores.end.Load()
+	return index == 0 || n.history.stored(index) != nil || end != nil && end.index == index
 }

@@ -29,20 +29,23 @@ func (l losesAnAnswer) AppendEntries(id raft.ServerID, to raft.ServerAddress, re
 	return err
 }
 
+type repetition struct{ restarts, snapshots, monotonicLog bool }
+
 func TestAFollowerTakesTheFirstEntryAfterAnInstalledSnapshotAgain(t *testing.T) {
-	for name, c := range map[string]struct{ restarts, monotonicLog bool }{
+	for name, c := range map[string]repetition{
 		"its answer was lost":                  {},
 		"its answer was lost, monotonic store": {monotonicLog: true},
 		"it restarts":                          {restarts: true},
 		"it restarts, monotonic store":         {restarts: true, monotonicLog: true},
+		"it takes a snapshot and restarts":     {restarts: true, snapshots: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { repeatTheFirstEntry(t, c.restarts, c.monotonicLog) })
+			synctest.Test(t, func(t *testing.T) { repeatTheFirstEntry(t, c) })
 		})
 	}
 }
 
-func repeatTheFirstEntry(t *testing.T, restarts, monotonicLog bool) {
+func repeatTheFirstEntry(t *testing.T, r repetition) {
 	var installs [3]atomic.Int32
 	var loseBehind atomic.Uint64
 	disks := []*nodetest.Disk{nodetest.NewDisk(), nodetest.NewDisk(), nodetest.NewDisk()}
@@ -50,7 +53,7 @@ func repeatTheFirstEntry(t *testing.T, restarts, monotonicLog bool) {
 		Wrap: func(_ int, tr node.Transport) node.Transport { return losesAnAnswer{tr, &loseBehind} },
 		Stores: func(i int) node.Stores {
 			s := disks[i].Stores()
-			if monotonicLog {
+			if r.monotonicLog {
 				s.Log = monotonic{s.Log}
 			}
 			return s
@@ -75,14 +78,20 @@ func repeatTheFirstEntry(t *testing.T, restarts, monotonicLog bool) {
 	}
 	time.Sleep(time.Minute) // the leader writes one entry of its own, and gives up the append that it was holding
 	end := leader.Node.Status().SnapshotIndex
-	if !restarts {
+	if !r.restarts {
 		loseBehind.Store(end)
 	}
 	c.Restart(late.Index)
 	c.WaitSame()
-	if restarts { // it then has the leader send its newest committed entry again
+	if r.restarts { // it then has the leader send its newest committed entry again
 		if got := late.Node.Status(); got.FirstLog != end+1 || got.LastLog != end+1 {
 			t.Fatalf("its log holds %d to %d, and the snapshot ends at %d", got.FirstLog, got.LastLog, end)
+		}
+		time.Sleep(time.Second) // its answer reaches the leader
+		if r.snapshots {
+			if err := late.Node.Library().Snapshot().Error(); err != nil {
+				t.Fatal(err)
+			}
 		}
 		c.Crash(late.Index)
 		c.Restart(late.Index)

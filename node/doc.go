@@ -34,6 +34,7 @@
 //	guards.go      P3, P17, P18, P21, P31, disk full
 //	recovery.go    P4c, P21  what is checked and restored before raft looks at its stores
 //	restore.go     P4b       an install that repeats itself
+//	aftersnapshot.go P4d     an append that follows a snapshot is sent again
 //	handover.go    P5        who is offered the leadership; rollcall.go finds who answers
 //	transfer.go    P5        a transfer of leadership that does not end
 //	succession.go  a leader whose process ended is followed at once, before any timeout

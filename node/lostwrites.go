@@ -151,7 +151,7 @@ func (g *historyGuard) wantsOverlap(mark *commitMark, r *raft.AppendEntriesReque
 		return false
 	}
 	ours := g.stored(mark.Index)
-	g.compared = ours == nil || ours.Term != mark.Term || len(r.Entries) > 0 && r.PrevLogEntry < mark.Index
+	g.compared = ours == nil || ours.Term != mark.Term || len(r.Entries) > 0 && r.PrevLogEntry < mark.Index || !g.n.takesAppendAfter(mark.Index-1)
 	return !g.compared
 }
 
