@@ -12,9 +12,11 @@ import (
 	"raftboard/internal/nextstep"
 )
 
-// nestedNoteTimeout is how long a note waits for the leader, before it takes what any node has. The command itself
-// reports a cluster without a leader.
-const nestedNoteTimeout = time.Second
+// A note waits briefly for the leader, and then for what any node has. The command itself reports a cluster that does not answer.
+const (
+	nestedNoteTimeout      = time.Second
+	nestedNoteStaleTimeout = 3 * time.Second
+)
 
 // notingNested makes a command whose first argument is a pattern say when that pattern leaves nested items out.
 func (a *app) notingNested(c *cobra.Command) *cobra.Command {
@@ -37,7 +39,9 @@ func (a *app) noteNested(ctx context.Context, pattern string) {
 	defer cancel()
 	below, _, err := b.Queue(quick, pattern+"/**", client.ReadOptions{}) // a board without nested keys refuses, and needs no note
 	if err != nil && quick.Err() != nil {
-		below, _, _ = b.Queue(ctx, pattern+"/**", client.ReadOptions{Consistency: client.Stale})
+		stale, cancel := context.WithTimeout(ctx, nestedNoteStaleTimeout)
+		defer cancel()
+		below, _, _ = b.Queue(stale, pattern+"/**", client.ReadOptions{Consistency: client.Stale})
 	}
 	c := below.GetCounts()
 	if n := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() + c.GetParked() + c.GetDone(); n > 0 {
