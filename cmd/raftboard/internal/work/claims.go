@@ -33,9 +33,11 @@ type claimsFlags struct {
 func (a *app) claimsCommand() *cobra.Command {
 	var f claimsFlags
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "claims [PATTERN]", Short: "Who holds what and for how long; leases that ran out are marked expired",
-		Examples: [2]string{`raftboard claims -w`, `raftboard claims 'claims/*' --expiring 30s`},
-		Args:     cobra.MaximumNArgs(1),
+	c = cli.Leaf(cli.Verb{Use: "claims [PATTERN]", Short: "List who holds which items, and for how much longer",
+		Long: `Without flags it lists held and parked items, and leases that ran out.`,
+		Example: `raftboard claims
+raftboard claims 'claims/**' --all`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if c.Flags().Changed("expiring") && f.expiring <= 0 {
 				return exitcode.Usagef("--expiring 30s", "--expiring %v must be above zero", f.expiring)
@@ -57,16 +59,16 @@ func (a *app) claimsCommand() *cobra.Command {
 				}
 			}
 		}})
-	c.Flags().BoolVar(&f.mine, "mine", false, "only yours")
-	c.Flags().StringVar(&f.holder, "holder", "", "only those of this holder")
-	c.Flags().DurationVar(&f.expiring, "expiring", 0, "only those that end within this time")
-	c.Flags().BoolVar(&f.reclaimable, "reclaimable", false, "only those that ran out, longest ago first")
-	c.Flags().BoolVar(&f.free, "free", false, "only unfinished items that nobody holds: free now, delayed or blocked")
-	c.Flags().BoolVar(&f.parked, "parked", false, "only parked items")
-	c.Flags().BoolVar(&f.done, "done", false, "only finished items")
-	c.Flags().BoolVar(&f.all, "all", false, "items in every state, with a line of counts")
-	c.Flags().Uint32Var(&f.limit, "limit", 1000, "at most this many")
-	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "again every second until interrupted")
+	c.Flags().BoolVar(&f.mine, "mine", false, "list only the leases that you hold")
+	c.Flags().StringVar(&f.holder, "holder", "", "list only the leases held under this name")
+	c.Flags().DurationVar(&f.expiring, "expiring", 0, "list only the leases that end within this time")
+	c.Flags().BoolVar(&f.reclaimable, "reclaimable", false, "list only the leases that ran out, oldest first")
+	c.Flags().BoolVar(&f.free, "free", false, "list only unfinished items that nobody holds: ready, delayed or blocked")
+	c.Flags().BoolVar(&f.parked, "parked", false, "list only the parked items")
+	c.Flags().BoolVar(&f.done, "done", false, "list only the finished items")
+	c.Flags().BoolVar(&f.all, "all", false, "list the items in every state, and count them")
+	c.Flags().Uint32Var(&f.limit, "limit", 1000, "list at most this many items")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "refresh the list every second until interrupted")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }

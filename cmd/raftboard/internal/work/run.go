@@ -33,19 +33,20 @@ type runFlags struct {
 func (a *app) runCommand() *cobra.Command {
 	var f runFlags
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "run --claim KEY|--next PATTERN -- CMD…",
-		Short: "Run a command under a lease: claim, keep alive, complete or fail",
-		Long: "The child reads its item with: raftboard get $RAFTBOARD_KEY --raw. It sees RAFTBOARD_LOOP and RAFTBOARD_GENERATION too,\n" +
-			"and its raftboard commands use the same nodes, board, name and lease. It ends with 0: the item is completed, else it is\n" +
-			"failed; the exit code is the child's. Lost lease: SIGTERM to its process group, SIGKILL after 10 s, nothing is completed,\n" +
-			"exit 4; so too for a revoked token, which shows when the lease is next renewed. Held or done: exit 4. Nothing to\n" +
-			"claim: exit 124. With --wait it waits for its turn. What --next claimed and failed is claimed again after 1 s, then 2 s and\n" +
-			"so on, up to 5 min. If run is interrupted or killed, or its terminal is closed, the child is stopped and the item\n" +
-			"is given back. RAFTBOARD_ATTEMPT counts the attempts. RAFTBOARD_NEEDS_FILE names a file with a line for each item that\n" +
-			"this one needed: its key, a tab, and the reference of its result. What the child sets or appends is partial work on the item.\n" +
-			"RAFTBOARD_URL has the nodes' HTTP URLs, and RAFTBOARD_LEASE the handle of the lease. A result that is too large parks the item.",
-		Examples: [2]string{`raftboard run --claim claims/build --ttl 1m -- make all`,
-			`raftboard run --next 'claims/*' --wait 10m --result out.json -- ./worker.sh`},
+	c = cli.Leaf(cli.Verb{Use: "run --claim KEY|--next PATTERN -- CMD…", Short: "Run one command while holding a lock or a queue item",
+		Long: `run claims the key, and renews the lease while CMD runs. If CMD exits with 0, run completes the
+item, so nobody can claim it again. Otherwise it fails the item, which --next offers again after 1
+s, doubling up to 5 min. run exits with CMD's code, with 4 if the key is held or done, and with 124
+if there is nothing to claim.
+
+If run is interrupted or killed, it stops CMD and releases the item. If it loses the lease or its
+token is revoked, it sends SIGTERM to CMD's process group, SIGKILL 10 s later, and exits with 4.
+
+CMD gets the variables that "raftboard work --help" lists, and reads its item with "raftboard get
+$RAFTBOARD_KEY --raw". What it sets or appends is recorded as partial work.`,
+		Example: `raftboard run --claim claims/migrate --ttl 1m -- echo migrating
+raftboard post claims/resize '"cat.png"'
+raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw'`,
 		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			f.ttlSet = c.Flags().Changed("ttl")
@@ -58,15 +59,15 @@ func (a *app) runCommand() *cobra.Command {
 			}
 			return a.run(ctx, &f, append([]string{path}, args[1:]...))
 		}})
-	c.Flags().StringVar(&f.claim, "claim", "", "the key to claim")
-	c.Flags().StringVar(&f.next, "next", "", "claim the first free posted item of this pattern")
-	c.Flags().DurationVar(&f.ttl, "ttl", 0, "duration of the lease; it is renewed while the child runs")
-	c.Flags().BoolVar(&f.takeover, "takeover", false, "end the lease of another loop of yours")
+	c.Flags().StringVar(&f.claim, "claim", "", "claim this key by name")
+	c.Flags().StringVar(&f.next, "next", "", "claim the next ready item of this pattern: by priority, then in queue order")
+	c.Flags().DurationVar(&f.ttl, "ttl", 0, "how long the lease outlasts its last renewal (default: the namespace's lease time)")
+	c.Flags().BoolVar(&f.takeover, "takeover", false, "take the lease even if another loop of yours holds it")
 	f.declareWait(c.Flags())
 	f.declareLimit(c.Flags())
-	c.Flags().StringVar(&f.result, "result", "", "a file the child writes: JSON, stored as the result")
-	c.Flags().BoolVar(&f.text, "text", false, "the result is text: store it as one JSON string")
-	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours")
+	c.Flags().StringVar(&f.result, "result", "", "store this JSON file, which CMD writes, as the result; one that is too large parks the item")
+	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
+	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
 	return c
 }
 

@@ -45,11 +45,12 @@ type claimFlags struct {
 }
 
 func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
-	flags.DurationVar(&f.wait, "wait", 0, "wait so long for what others hold, or for an item; at most 10m")
+	flags.DurationVar(&f.wait, "wait", 0, "wait in line this long, at most 10m, for the key or an item (default: do not wait)")
 }
 
 func (f *claimFlags) declareLimit(flags *pflag.FlagSet) {
-	flags.Uint32Var(&f.maxAttempts, "max-attempts", 0, "park the item if this many attempts have ended without completing it; 0: no limit but the namespace's")
+	flags.Uint32Var(&f.maxAttempts, "max-attempts", 0,
+		"park the item once this many attempts have not completed it (default: the namespace's limit, if any)")
 }
 
 // command makes the claim of a key, or of the next item of a pattern.
@@ -75,13 +76,18 @@ func (f *claimFlags) command(wait, confirm time.Duration, keys ...string) *board
 func (a *app) claimCommand() *cobra.Command {
 	var f claimFlags
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "claim KEY… | claim --next PATTERN", Short: "Take the lease of a key, of several at once, or of the next posted item",
-		Long: "Without --loop a loop is opened for it and its id printed: name it with --loop (or RAFTBOARD_LOOP) in heartbeat,\n" +
-			"complete, fail, release and set. Held by another, done or not ready: exit 4. Nothing to claim: exit 124.\n" +
-			"With --wait it waits for its turn on the board, in the order of arrival, and exits 124 if that does not come.\n" +
-			"Several keys are claimed all or none: the answer names those that something is in the way of.",
-		Examples: [2]string{`raftboard claim claims/build --ttl 30s --wait 5m`, `raftboard claim --next 'claims/*' -o json`},
-		Args:     cobra.ArbitraryArgs,
+	c = cli.Leaf(cli.Verb{Use: "claim KEY… | claim --next PATTERN", Short: "Take a lease on a key, or on the next item of a queue",
+		Long: `A lease is the exclusive right to a key for a limited time. It belongs to a loop, which is one
+process's session on the board. Its generation rises with each grant, so the board can refuse an
+earlier holder. Without --loop, claim opens a loop and prints its id: pass that as --loop to
+heartbeat, complete, fail, release and set.
+
+Several keys are claimed all or none. claim exits with 4 if a key is held, done or not ready, and
+with 124 if there is nothing to claim or --wait runs out.`,
+		Example: `raftboard claim claims/deploy --ttl 30s --wait 5m
+raftboard post claims/review '"check the API"'
+raftboard claim --next 'claims/*'`,
+		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			f.ttlSet = c.Flags().Changed("ttl")
 			if (len(args) > 0) == (f.next != "") {
@@ -90,10 +96,10 @@ func (a *app) claimCommand() *cobra.Command {
 			}
 			return a.claim(ctx, args, f)
 		}})
-	c.Flags().StringVar(&f.next, "next", "", "the first posted item of this pattern that is free")
-	c.Flags().DurationVar(&f.ttl, "ttl", 0, "duration of the lease (default: that of the namespace)")
-	c.Flags().BoolVar(&f.takeover, "takeover", false, "end the lease of another loop of yours")
-	c.Flags().Uint64Var(&f.after, "after", 0, "with --next: continue behind this queue position")
+	c.Flags().StringVar(&f.next, "next", "", "claim the next ready item of this pattern: by priority, then in queue order")
+	c.Flags().DurationVar(&f.ttl, "ttl", 0, "how long the lease lasts unless it is renewed (default: the namespace's lease time)")
+	c.Flags().BoolVar(&f.takeover, "takeover", false, "take the lease even if another loop of yours holds it")
+	c.Flags().Uint64Var(&f.after, "after", 0, "with --next, skip the items up to this queue position")
 	f.declareWait(c.Flags())
 	f.declareLimit(c.Flags())
 	c.ValidArgsFunction = a.completer.Claims
@@ -190,9 +196,9 @@ func (a *app) heartbeatCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var every time.Duration
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "heartbeat KEY", Short: "Renew a lease and its loop",
-		Examples: [2]string{`raftboard heartbeat claims/build --loop $LOOP --gen 2`,
-			`raftboard heartbeat claims/build --loop $LOOP --gen 2 --every 10s`},
+	c = cli.Leaf(cli.Verb{Use: "heartbeat KEY", Short: "Renew a lease, and the loop that holds it",
+		Example: `LOOP=$(raftboard claim claims/index -o 'template={{.loop}}')
+raftboard heartbeat claims/index --loop $LOOP --extend 5m`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if every < 0 || c.Flags().Changed("every") && every == 0 {
@@ -202,8 +208,8 @@ func (a *app) heartbeatCommand() *cobra.Command {
 			return a.heartbeat(ctx, op, every)
 		}})
 	lease.Declare(c.Flags())
-	c.Flags().Duration("extend", 0, "renew for this long (default: the lease's own duration)")
-	c.Flags().DurationVar(&every, "every", 0, "go on renewing until interrupted or refused")
+	c.Flags().Duration("extend", 0, "renew the lease for this long (default: its own duration)")
+	c.Flags().DurationVar(&every, "every", 0, "keep renewing at this interval until interrupted or refused (default: renew once)")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
@@ -233,10 +239,10 @@ func (a *app) releaseCommand() *cobra.Command {
 	var force bool
 	var reason string
 	c := cli.Leaf(cli.Verb{Use: "release KEY", Short: "Give a claimed item back unfinished",
-		Long: "--force takes it from whoever holds it: the generation rises, and what the old holder still sends is refused.\n" +
-			"With --gen, it does so only if the lease still has that generation.",
-		Examples: [2]string{`raftboard release claims/build --loop $LOOP --gen 2`,
-			`raftboard release claims/build --force --reason "host is gone"`},
+		Long: `After --force, the board refuses whatever the old holder still sends. With --gen, --force frees the
+lease only if it still has that generation.`,
+		Example: `LOOP=$(raftboard claim claims/lint -o 'template={{.loop}}')
+raftboard release claims/lint --loop $LOOP`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if force {
@@ -250,8 +256,8 @@ func (a *app) releaseCommand() *cobra.Command {
 				&boardpb.Command{Op: &boardpb.Command_Release{Release: &boardpb.Release{Key: args[0], Generation: lease.Of(args[0])}}})
 		}})
 	lease.Declare(c.Flags())
-	c.Flags().BoolVar(&force, "force", false, "free it whoever holds it (operator)")
-	c.Flags().StringVar(&reason, "reason", "", "with --force: why; shown in the feed")
+	c.Flags().BoolVar(&force, "force", false, "free the lease whoever holds it; needs the operator role")
+	c.Flags().StringVar(&reason, "reason", "", "with --force, record this reason in the feed")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
@@ -261,9 +267,10 @@ func (a *app) completeCommand() *cobra.Command {
 	var result, resultsKey string
 	var text bool
 	var cites []string
-	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item, with a result; it can't be claimed again",
-		Examples: [2]string{`raftboard complete claims/build --loop $LOOP --gen 2 --result '{"ok":true}'`,
-			`raftboard complete claims/build --loop $LOOP --gen 2 --result @out.json --results-key results/worker-1/build`},
+	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item and store its result",
+		Long: `Nobody can claim a finished item until it is reopened.`,
+		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
+raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.Complete{Key: args[0], Generation: lease.Of(args[0]), ResultsKey: resultsKey, Cites: cites}
@@ -279,9 +286,9 @@ func (a *app) completeCommand() *cobra.Command {
 		}})
 	lease.Declare(c.Flags())
 	cli.CiteFlag(c.Flags(), &cites)
-	c.Flags().StringVar(&result, "result", "", "JSON, - or @FILE")
-	c.Flags().StringVar(&resultsKey, "results-key", "", "store the result under this key of yours, in the same commit")
-	c.Flags().BoolVar(&text, "text", false, "the result is text: store it as one JSON string")
+	c.Flags().StringVar(&result, "result", "", "store this result: JSON, @FILE, or - for standard input")
+	c.Flags().StringVar(&resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
+	c.Flags().BoolVar(&text, "text", false, "store the result as one JSON string")
 	cli.FromEnv(c.Flags(), "text")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
@@ -292,9 +299,9 @@ func (a *app) failCommand() *cobra.Command {
 	var reason string
 	var retryAfter time.Duration
 	var park bool
-	c := cli.Leaf(cli.Verb{Use: "fail KEY", Short: "Give a claimed item back because it can't be done (now)",
-		Examples: [2]string{`raftboard fail claims/build --loop $LOOP --gen 2 --reason "no access to the repository"`,
-			`raftboard fail claims/build --loop $LOOP --gen 2 --reason "rate limit" --retry-after 5m`},
+	c := cli.Leaf(cli.Verb{Use: "fail KEY", Short: "Give a claimed item back as failed, to retry later or to park",
+		Example: `LOOP=$(raftboard claim claims/fetch -o 'template={{.loop}}')
+raftboard fail claims/fetch --loop $LOOP --reason "rate limit" --retry-after 5m`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			did := "failed"
@@ -308,17 +315,19 @@ func (a *app) failCommand() *cobra.Command {
 				Generation: lease.Of(args[0]), Reason: reason, RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
 		}})
 	lease.Declare(c.Flags())
-	c.Flags().StringVar(&reason, "reason", "", "why, for whoever claims it next")
-	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "claimable again after this time")
-	c.Flags().BoolVar(&park, "park", false, "take it out of the queue until raftboard unpark")
+	c.Flags().StringVar(&reason, "reason", "", "tell whoever claims the item next why it failed")
+	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "keep the item from being claimed for this long (default: it is ready at once)")
+	c.Flags().BoolVar(&park, "park", false, "take the item out of the queue until it is unparked")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
 
 func (a *app) reopenCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "reopen KEY", Short: "Make a finished item claimable again (orchestrator, operator)",
-		Examples: [2]string{`raftboard reopen claims/build`, `raftboard reopen claims/review-api --as orchestrator`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "reopen KEY", Short: "Put a finished item back in the queue",
+		Long: `It needs the orchestrator or operator role.`,
+		Example: `raftboard run --claim claims/report -- true
+raftboard reopen claims/report`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.lease(ctx, "reopened", args[0],
 				&boardpb.Command{Op: &boardpb.Command_Reopen{Reopen: &boardpb.Reopen{Key: args[0]}}})
@@ -328,11 +337,12 @@ func (a *app) reopenCommand() *cobra.Command {
 }
 
 func (a *app) unparkCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Make a parked item claimable again, with all its attempts (orchestrator, supervisor, operator)",
-		Long: "An item is parked when it has used up the max_attempts of its namespace or of its claim.\n" +
-			"`fail --park` and `work` park items too. `raftboard claims --parked` lists the parked ones with their reasons.",
-		Examples: [2]string{`raftboard unpark claims/build`, `raftboard unpark claims/review-api --as orchestrator`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Put a parked item back in the queue, with fresh attempts",
+		Long: `A parked item is out of the queue, because it used up its attempts or its worker parked it.
+"raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.`,
+		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false
+raftboard unpark claims/flaky`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.lease(ctx, "unparked", args[0],
 				&boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: args[0]}}})
