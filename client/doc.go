@@ -1,52 +1,67 @@
 // Package client is the Go client of raftboard.
 //
-// Think of a telephone exchange. A Client holds one line (a multiplexed session) to the
-// node that leads, and knows the other numbers: those of its Config, and those of the
-// members, for which it asks again while it is in use. A call goes out on that line under an
-// identity: the next number of a Loop, or a key made for it. What comes back is one of
-// three things: a Result, and the call is over; "not done", and it goes to another node;
-// or nothing, and then it goes out again under the same identity, so that it takes
-// effect once and the first answer is the answer, whichever node gives it. The caller
-// sees none of this unless time runs out, and then the error says whether the write may
-// have happened (ErrUnknown) or cannot have (ErrNotDone).
+// A work queue takes four calls. [Dial] makes a client, [Board.PostAll] posts items, [Board.Work] runs a
+// function for each item on any number of machines, and [Board.Results] reads what the function returned:
 //
-// Three kinds of news are kept apart. An outcome (ok, conflict, held, done, timeout) is a
-// value: the normal life of several writers. A refusal is an *Error with the server's
-// Result, told apart by errors.Is (ErrForbidden, ErrStaleLease, …). Silence is
-// ErrUnavailable. Set Config.Strict to get every outcome but ok as an error too: without it, a
-// caller who checks only err does not notice that a write met a conflict.
+//	c, err := client.Dial(client.Config{Endpoints: []string{"127.0.0.1:8970"}, As: "ann", Strict: true})
+//	board := c.Board("default")
+//	_, err = board.PostAll(ctx, items, client.PostAllOptions{})
+//	err = board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true}, work)
+//	for item, err := range board.Results(ctx, "claims/*", client.ReadOptions{}) { … }
 //
-// A Loop is this process's presence on one board. One goroutine of the client, the
-// keeper, renews all loops and through them all leases, for as long as the work under
-// them goes on: the context a claim was made with is the context of the work, and when it
-// ends the lease is let go. A Lease has a clock of its own, which counts from before the
-// last acknowledged renewal was sent. So a holder learns that it is no longer the holder
-// at the latest when the servers may have given the item away, whether they can be
-// reached or not: its context is cancelled. What it writes after that is refused at the
-// board, which compares generations and no clocks.
+// The example of the package is the whole program. The command `raftboard dev` starts a node for it.
 //
-// For a work queue, Board.PostAll posts a backlog, Board.Work runs a function for each item,
-// Board.Results reads the results, and Board.Purge removes finished items.
+// # The core
 //
-// Writes outside a loop take their idempotency keys from lanes, and from feature level 2 on a board
-// keeps one answer for each lane. Call Client.Close, which frees the lanes on a crowded board.
+// Most programs need only these ten methods. Each has an example.
 //
-// A Watch is a cursor that finds its way: it goes on at another node behind the last
-// revision it delivered, and ends only if what it needs is compacted away or the board is
-// another one. A thousand of them cost a node little more than one: those that keep up share a stream.
+//   - [Board.PostAll] posts items, with priorities, delays and prerequisites.
+//   - [Board.Work] claims items, renews their leases, and completes or retries them.
+//   - [Board.Results] reads the finished items.
+//   - [Board.Purge] removes finished items.
+//   - [Board.Get] reads a key.
+//   - [Board.Set] writes a key if it is still at the version that you read.
+//   - [Board.Mutate] reads, changes and writes a key, and retries a conflict three times.
+//   - [Board.Append] adds to a list, and never conflicts.
+//   - [Board.Txn] changes several keys together or not at all.
+//   - [Board.Watch] follows changes, also across the failure of a node.
 //
-// For a host that runs models there are Tools and UseTool: four functions with their JSON
-// Schemas, whose answers are texts for the model. A conflict is such an answer; only what the
-// host has to know, that the board cannot be reached, is an error.
+// # Other jobs
 //
-// Agents that talk to each other Say something on a desk, and read it as a conversation: whole with
-// Project, or only what is new with Delta, which shows the same until a Loop commits it.
+//   - To post a few items in one commit, or only while you hold a lease, use [Board.Enqueue].
+//   - To claim a key yourself, use [Board.OpenLoop] and [Loop.Claim]. End the lease with [Lease.Complete],
+//     [Lease.Fail] or [Lease.GiveBack].
+//   - To let a model use the board, offer it [Board.Tools] and run its calls with [Loop.UseTool].
+//   - To pass work through stages, start at [Board.WritePhase].
+//   - To edit shared files, start at [Loop.CreateFile].
+//   - To hold a conversation, use [Loop.Say], [Board.Project] and [Board.Delta].
+//   - To manage boards, tokens and nodes, see the methods of [Client] and [Cluster].
 //
-// Whole programs of several members stand in the directory examples.
+// The directory examples holds whole programs.
 //
-// The package promises that no call outlives its context, that an endpoint which
-// swallows packets costs a call one try and never all its time, that reads never go
-// backwards, and that every queue has a bound. It knows nothing of Raft, of how state is
-// kept, or of what the values mean; it imports the messages and gRPC, and nothing else of
-// this module.
+// # Errors
+//
+// Set Config.Strict in new programs. Without it, an outcome such as a conflict is reported only in the
+// Result, and a caller who checks only err does not notice that nothing was written.
+//
+// A refusal is an [*Error] that carries the node's Result. Test it with errors.Is, for example against
+// [ErrConflict], [ErrForbidden] or [ErrStaleLease].
+//
+// The client finds the leader by itself. If an answer is lost, it repeats the call under the same identity,
+// so the call takes effect once. If time runs out, the error is [ErrUnavailable], and it also says whether
+// the write may have happened ([ErrUnknown]) or cannot have ([ErrNotDone]).
+//
+// # Leases
+//
+// A [Loop] is one worker's session on a board, and it owns that worker's leases. The client renews them
+// until the context of the claim ends. Each [Lease] also keeps its own deadline, counted from before the
+// last acknowledged renewal was sent. So its context ends no later than the nodes may give the item to
+// somebody else, even if no node can be reached. The board refuses what the old holder writes after that,
+// because it compares lease generations and not clocks.
+//
+// # Promises
+//
+// A [Client] is safe for any number of goroutines, and [Client.Close] frees what it holds here and on the
+// board. No call outlives its context. An endpoint that drops packets costs a call one try, and never all
+// its time. Reads never go backwards, and every queue has a bound.
 package client

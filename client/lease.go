@@ -171,7 +171,9 @@ func (l *Lease) Fail(ctx context.Context, reason string, retryAfter time.Duratio
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 }
 
-// Release gives the item back.
+// Release gives the item back, and the attempt counts.
+//
+// Deprecated: Use [Lease.GiveBack], which does not use up an attempt, or [Lease.Fail] if the attempt should count.
 func (l *Lease) Release(ctx context.Context) (*boardpb.Result, error) {
 	op := &boardpb.Release{Key: l.id.key, Generation: l.id.generation}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
@@ -180,6 +182,8 @@ func (l *Lease) Release(ctx context.Context) (*boardpb.Result, error) {
 // LetGo stops renewing the lease: it runs out within its duration. Nothing is sent
 // before it returns. This is what happens when the context of the work ends; Release,
 // which frees the item at once, is for work that has really stopped.
+//
+// Deprecated: Use [Lease.GiveBack] to free the item at once, or cancel the context of the claim to let the lease run out.
 func (l *Lease) LetGo() {
 	if !l.finish() {
 		return

@@ -8,8 +8,8 @@ import (
 )
 
 // Enqueue posts up to 256 items in one commit, each with its priority, delay and prerequisites. It
-// posts all of them or none, and Result.FailedOp names the item that was refused. The cluster must
-// be at feature level 2.
+// posts all of them or none, and Result.FailedOp names the item that was refused. For a longer list, use
+// [Board.PostAll]. The cluster must be at feature level 2.
 func (w writes) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 }

@@ -55,6 +55,8 @@ func (w writes) Set(ctx context.Context, key string, value []byte, opts SetOptio
 
 // Post puts an item into a leased namespace: its first version, for which no lease is
 // needed. An item that is there already is a conflict.
+//
+// Deprecated: Use [Board.PostAll], or [Board.Enqueue] for a single commit. They also set priorities, delays and prerequisites.
 func (w writes) Post(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
 	return w.Set(ctx, key, value, SetOptions{})
 }

@@ -19,7 +19,7 @@ func TestAResultOutsideATokensKeysIsWithheldAndTheOtherRowsAreListed(t *testing.
 			t.Fatal(err)
 		}
 		for key, resultKey := range map[string]string{"claims/a": "results/ann/a", "claims/b": ""} {
-			if _, err := b.Post(ctx, key, []byte("1")); err != nil {
+			if _, err := b.Set(ctx, key, []byte("1"), client.SetOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			lease, res, err := loop.ClaimNext(ctx, "claims/*", client.ClaimOptions{})

@@ -164,7 +164,7 @@ func (s *staff) post(web *httpCaller) {
 			case ordered:
 				return b.Enqueue(ctx, &boardpb.Enqueue{Items: []*boardpb.Item{orderedItem(key, value, posted, dice)}})
 			}
-			return b.Post(ctx, key, []byte(value))
+			return b.Set(ctx, key, []byte(value), client.SetOptions{})
 		})
 		cancel()
 		if err != nil {

@@ -37,14 +37,16 @@ func host(ctx context.Context, h *harness.Host) (v harness.Verdict, err error) {
 	if _, err := h.Board.CreateFile(ctx, table, "", client.FileOptions{}); err != nil {
 		return v, err
 	}
+	var items []*boardpb.Item
 	for n := range parts {
 		value, err := json.Marshal(part{N: n, Of: parts})
 		if err != nil {
 			return v, err
 		}
-		if _, err := h.Board.Post(ctx, fmt.Sprintf("claims/part-%d", n+1), value); err != nil {
-			return v, err
-		}
+		items = append(items, &boardpb.Item{Key: fmt.Sprintf("claims/part-%d", n+1), Value: value})
+	}
+	if _, err := h.Board.PostAll(ctx, items, client.PostAllOptions{}); err != nil {
+		return v, err
 	}
 	if err := h.Start("dan", h.Dir, "hangs"); err != nil {
 		return v, err

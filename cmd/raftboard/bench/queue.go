@@ -65,7 +65,7 @@ func (b *Board) claims() Work {
 
 // postAndClaim never finds the queue empty, because every caller posts before it claims.
 func (b *Board) postAndClaim(ctx context.Context, caller int, key string) (*client.Lease, error) {
-	if err := done(b.loop(caller).Post(ctx, key, b.value)); err != nil {
+	if err := done(b.loop(caller).Set(ctx, key, b.value, client.SetOptions{})); err != nil {
 		return nil, err
 	}
 	lease, res, err := b.loop(caller).ClaimNext(ctx, allItems, client.ClaimOptions{})

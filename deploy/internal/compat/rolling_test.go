@@ -113,7 +113,7 @@ func startLoad(c *cluster) *load {
 
 func doJob(ctx context.Context, loop *client.Loop, worker int, job int64) error {
 	key, value := fmt.Sprintf("claims/w%d-%d", worker, job), strconv.AppendInt(nil, job, 10)
-	if err := succeeded(loop.Post(ctx, key, value)); err != nil {
+	if err := succeeded(loop.Set(ctx, key, value, client.SetOptions{})); err != nil {
 		return err
 	}
 	pattern := fmt.Sprintf("claims/w%d-*", worker)

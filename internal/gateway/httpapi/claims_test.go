@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/lease"
@@ -236,7 +237,7 @@ func TestClaimsWorkAtFeatureLevel1(t *testing.T) {
 		c.call(409, "POST /claims", `{"next":"claims/*","wait_ms":1}`).want(`{"outcome":"timeout"}`)
 		b := c.Dial("poster").Board("default")
 		for i := range state.ClaimScan + 1 {
-			if _, err := b.Post(t.Context(), fmt.Sprint("claims/other-", i), []byte("0")); err != nil {
+			if _, err := b.Set(t.Context(), fmt.Sprint("claims/other-", i), []byte("0"), client.SetOptions{}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"raftboard/client"
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/transport/clustertest"
 )
@@ -38,7 +39,7 @@ func TestACancelledClaimLeavesTheLineAndOtherSessionsStayInIt(t *testing.T) {
 		send("ann", sessions[0], cancel)
 		send("ann", sessions[1], `{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":{}}}`)
 		time.Sleep(time.Second)
-		must(c.Dial("lead").Board("").Post(t.Context(), "claims/a", []byte("1")))
+		must(c.Dial("lead").Board("").Set(t.Context(), "claims/a", []byte("1"), client.SetOptions{}))
 		wantText(t, <-answers[0], `"isError":true`)
 		wantText(t, <-answers[1], `claimed claims/a \(generation 1, attempt 1`)
 	})

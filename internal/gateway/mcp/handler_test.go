@@ -12,6 +12,7 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/transport/clustertest"
@@ -96,7 +97,7 @@ func TestTheServerDescribesTheCallersBoard(t *testing.T) {
 			t.Errorf("%d tools, %d always loaded, cached as %+v", len(list.Tools), loaded, list.Cacheable)
 		}
 
-		must(c.Dial("lead").Board("jobs").Post(t.Context(), "job/a", []byte(`"dig"`)))
+		must(c.Dial("lead").Board("jobs").Set(t.Context(), "job/a", []byte(`"dig"`), client.SetOptions{}))
 		for _, name := range []string{"view", "keys", "claims", "keys/job/a", "keys/job%2Fa@1"} {
 			wantText(t, must(h.ReadResource(t.Context(), &sdk.ReadResourceParams{URI: "raftboard://" + name})).Contents[0].Text, `<board_view.*job/a`)
 		}
@@ -149,7 +150,7 @@ func TestAWaitSendsKeepalivesAndEndsWithItsCallerOrNode(t *testing.T) {
 		defer cancel()
 		wantText(t, wait(impatient), `deadline`)
 		time.Sleep(time.Second)
-		must(c.Dial("lead").Board("").Post(t.Context(), "claims/a", []byte("1")))
+		must(c.Dial("lead").Board("").Set(t.Context(), "claims/a", []byte("1"), client.SetOptions{}))
 		wantText(t, wait(t.Context()), `generation 1, attempt 1`)
 
 		answer := make(chan string)

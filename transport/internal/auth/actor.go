@@ -75,7 +75,7 @@ func (s *Authenticator) identify(ctx context.Context, md metadata.MD) (*boardpb.
 	case stated == "":
 		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED,
 			"the call states no name, and with --auth off the name is the credential",
-			"send the metadata raftboard-as (on the command line: --as NAME)")
+			"send the metadata raftboard-as (on the command line: --as NAME; in Go: Config.As)")
 	}
 	return &boardpb.Actor{Principal: stated, Roles: s.rolesWithoutAuth(stated)}, nil
 }
