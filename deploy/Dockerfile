@@ -6,7 +6,7 @@ COPY go.mod go.sum ./
 RUN go mod download && mkdir -p /out/empty
 COPY . .
 ARG TARGETARCH
-ARG VERSION=dev
+ARG VERSION=""
 RUN CGO_ENABLED=0 GOOS=linux GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.linked=$VERSION" -o /out/raftboard ./cmd/raftboard
 
 FROM scratch

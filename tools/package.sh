@@ -27,11 +27,11 @@ done
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 
-# A commit without a tag sorts after the last tag and after earlier commits, so that apt upgrades to it.
+# A commit without a tag sorts before the next release and after earlier commits, so that apt upgrades in order.
 commit_version() {
   if ! git describe --tags --match 'v[0-9]*' --exact-match 2>/dev/null; then
-    git describe --tags --match 'v[0-9]*' --abbrev=0 2>/dev/null || echo 0.0.0
-    echo "+$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(git rev-parse --short=7 HEAD)"
+    sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/release/release.go
+    echo "-dev.$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).$(git rev-parse --short=7 HEAD)"
   fi
   git diff --quiet HEAD || echo .dirty
 }

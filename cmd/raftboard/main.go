@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/signal"
@@ -17,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
+	"raftboard/internal/release"
 )
 
 func main() { os.Exit(realMain()) }
@@ -63,24 +65,13 @@ func run(ctx context.Context, args []string) error {
 // for builds of one source that must be told apart; empty leaves it to the build.
 var linked string
 
-// version is what the build recorded: a tag, or the revision of the source.
+// version is the number of this release, such as 0.3.0, or of the next one, such as 0.3.0-dev+1a2b3c4.
 func version() string {
 	if linked != "" {
 		return linked
 	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-			return "dev-" + s.Value[:12]
-		}
-	}
-	return "dev"
+	info, _ := debug.ReadBuildInfo()
+	return release.OfBuild(cmp.Or(info, &debug.BuildInfo{}))
 }
 
 // endOnHangup makes a closed terminal end a command in order, as SIGTERM does, except under nohup. The

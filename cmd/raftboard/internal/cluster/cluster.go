@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/release"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -219,7 +220,7 @@ func nodeTable(nodes []*wirepb.NodeState, leader string) *render.Table {
 		if n.GetLastContactMs() >= 0 && n.GetRole() == "follower" {
 			contact = render.Duration(n.GetLastContactMs())
 		}
-		t.Rows = append(t.Rows, []render.Cell{{Text: n.GetName()}, {Text: n.GetGrpcAddr()}, state, {Text: n.GetVersion()},
+		t.Rows = append(t.Rows, []render.Cell{{Text: n.GetName()}, {Text: n.GetGrpcAddr()}, state, {Text: release.Name(n.GetVersion())},
 			{Text: applied}, {Text: lag}, {Text: contact}, {Text: size}, {Text: log}, {Text: free}, {Text: oldest}, {Text: restore},
 			{Text: slowest}, {Text: n.GetRaftAddr()}, {Text: n.GetId()}, {Text: cli.Plain(n.GetNote())}})
 	}

@@ -1,0 +1,2 @@
+// Package release names builds by their version numbers.
+package release
