@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )
@@ -62,8 +62,7 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// codeError is the sentinel of one code: the code itself, so that the list below is
-// the only table there is.
+// codeError is the sentinel of one code. A test holds the list below to the table in internal/errcode.
 type codeError boardpb.Code
 
 func (c codeError) Error() string {
@@ -223,7 +222,7 @@ func fromStatus(err error) *Error {
 		return own
 	}
 	st, _ := status.FromError(err)
-	res := &boardpb.Result{Message: st.Message(), Code: plainCode(st.Code())}
+	res := &boardpb.Result{Message: st.Message(), Code: errcode.FromGRPC(st.Code())}
 	for _, d := range st.Details() {
 		switch d := d.(type) {
 		case *errdetails.ErrorInfo:
@@ -258,26 +257,4 @@ func leaderIn(err error) *wirepb.Leader {
 		}
 	}
 	return nil
-}
-
-// plainCode is for statuses that carry no ErrorInfo of ours.
-func plainCode(c codes.Code) boardpb.Code {
-	switch c {
-	case codes.InvalidArgument:
-		return boardpb.Code_CODE_BAD_REQUEST
-	case codes.NotFound:
-		return boardpb.Code_CODE_NOT_FOUND
-	case codes.AlreadyExists:
-		return boardpb.Code_CODE_EXISTS
-	case codes.PermissionDenied:
-		return boardpb.Code_CODE_FORBIDDEN
-	case codes.Unauthenticated:
-		return boardpb.Code_CODE_UNAUTHENTICATED
-	case codes.ResourceExhausted:
-		return boardpb.Code_CODE_LIMIT_REQUESTS
-	case codes.Internal, codes.DataLoss:
-		return boardpb.Code_CODE_INTERNAL
-	default:
-		return boardpb.Code_CODE_UNAVAILABLE
-	}
 }

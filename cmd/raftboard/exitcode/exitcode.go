@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 )
 
 // The statuses. There is no common standard, so these are stable and listed.
@@ -105,48 +106,11 @@ func OfOutcome(o boardpb.Outcome) int {
 	switch o {
 	case boardpb.Outcome_OUTCOME_OK:
 		return OK
-	case boardpb.Outcome_OUTCOME_TIMEOUT:
-		return Timeout
 	case boardpb.Outcome_OUTCOME_UNSPECIFIED:
 		return Other
 	}
-	return State
+	return errcode.OfOutcome(o).Exit
 }
 
-// OfCode gives the status of an error code (the table of gRPC status and command line).
-func OfCode(c boardpb.Code) int {
-	switch c {
-	case boardpb.Code_CODE_NOT_FOUND:
-		return NotFound
-	case boardpb.Code_CODE_EXISTS, boardpb.Code_CODE_STALE_LEASE, boardpb.Code_CODE_LEASE_EXPIRED,
-		boardpb.Code_CODE_NO_LEASE, boardpb.Code_CODE_NOT_HOLDER, boardpb.Code_CODE_WRONG_STATE,
-		boardpb.Code_CODE_NOT_INITIALIZED, boardpb.Code_CODE_LOOP_ENDED,
-		boardpb.Code_CODE_NO_MATCH, boardpb.Code_CODE_MULTIPLE_MATCHES, boardpb.Code_CODE_IS_DIRECTORY, boardpb.Code_CODE_PATH_CONFLICT,
-		boardpb.Code_CODE_WATERMARK_REGRESSION, boardpb.Code_CODE_DIGEST_REGRESSED:
-		return State
-	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT:
-		return Unavailable
-	case boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_FORBIDDEN:
-		return Forbidden
-	case boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_KEY, boardpb.Code_CODE_BAD_PATH,
-		boardpb.Code_CODE_BAD_ENCODING, boardpb.Code_CODE_NAMESPACE_OVERLAP,
-		boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_UNDECLARED_NAMESPACE,
-		boardpb.Code_CODE_WRONG_MODE, boardpb.Code_CODE_TOO_LARGE, boardpb.Code_CODE_DIGEST_EMPTY, boardpb.Code_CODE_DIGEST_TOO_LARGE,
-		boardpb.Code_CODE_LIMIT_SCHEMA,
-		boardpb.Code_CODE_FENCE_TAG:
-		return Unacceptable
-	case boardpb.Code_CODE_RATE_LIMITED, boardpb.Code_CODE_LIMIT_IN_FLIGHT,
-		boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS, boardpb.Code_CODE_LIMIT_LEASES,
-		boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_BOARD_BYTES,
-		boardpb.Code_CODE_LIMIT_BOARDS, boardpb.Code_CODE_LIMIT_LOOPS,
-		boardpb.Code_CODE_LIMIT_NAMESPACES, boardpb.Code_CODE_LIMIT_REQUESTS,
-		boardpb.Code_CODE_LIMIT_CITES, boardpb.Code_CODE_LIMIT_WAITS, boardpb.Code_CODE_LIMIT_FILES,
-		boardpb.Code_CODE_PRESENT_SET_OVERFLOW, boardpb.Code_CODE_TOO_MANY_CONVERSATIONS:
-		return Limit
-	case boardpb.Code_CODE_UNSPECIFIED, boardpb.Code_CODE_STOPPING, boardpb.Code_CODE_COMPACTED,
-		boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_SLOW_READER, boardpb.Code_CODE_RESET,
-		boardpb.Code_CODE_NOT_ACTIVE, boardpb.Code_CODE_INTERNAL:
-		return Other
-	}
-	return Other
-}
+// OfCode gives the status of an error code.
+func OfCode(c boardpb.Code) int { return errcode.OfCode(c).Exit }

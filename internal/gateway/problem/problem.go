@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/nextstep"
 )
@@ -79,29 +80,4 @@ func members(call nextstep.Call, r *boardpb.Result) (o jsonform.Object) {
 }
 
 // Status is the HTTP status of a refusal. 429 and 503 mean that the same request may pass later.
-func Status(r *boardpb.Result) int {
-	switch r.GetCode() {
-	case boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_KEY, boardpb.Code_CODE_BAD_PATH, boardpb.Code_CODE_BAD_ENCODING,
-		boardpb.Code_CODE_NAMESPACE_OVERLAP, boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_DIGEST_EMPTY,
-		boardpb.Code_CODE_FENCE_TAG, boardpb.Code_CODE_LIMIT_SCHEMA, boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_CITES:
-		return http.StatusBadRequest
-	case boardpb.Code_CODE_UNAUTHENTICATED:
-		return http.StatusUnauthorized
-	case boardpb.Code_CODE_FORBIDDEN:
-		return http.StatusForbidden
-	case boardpb.Code_CODE_NOT_FOUND:
-		return http.StatusNotFound
-	case boardpb.Code_CODE_COMPACTED, boardpb.Code_CODE_RESET:
-		return http.StatusGone
-	case boardpb.Code_CODE_TOO_LARGE, boardpb.Code_CODE_DIGEST_TOO_LARGE:
-		return http.StatusRequestEntityTooLarge
-	case boardpb.Code_CODE_RATE_LIMITED, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_LIMIT_IN_FLIGHT,
-		boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS, boardpb.Code_CODE_LIMIT_LOOPS, boardpb.Code_CODE_LIMIT_WAITS:
-		return http.StatusTooManyRequests
-	case boardpb.Code_CODE_INTERNAL:
-		return http.StatusInternalServerError
-	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT:
-		return http.StatusServiceUnavailable
-	}
-	return http.StatusConflict // the state of the board is in the way
-}
+func Status(r *boardpb.Result) int { return errcode.Of(r).HTTP }

@@ -14,58 +14,13 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errcode"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
 // errorDomain is the domain of every ErrorInfo this server sends.
 const errorDomain = "raftboard"
-
-// grpcCode is the one table from codes to gRPC (DESIGN §11, ECOSYSTEM §3). A code it does
-// not know is codes.Unknown; a test walks the enum and finds none.
-func grpcCode(code boardpb.Code) codes.Code {
-	switch code {
-	case boardpb.Code_CODE_NOT_FOUND:
-		return codes.NotFound
-	case boardpb.Code_CODE_EXISTS:
-		return codes.AlreadyExists
-	case boardpb.Code_CODE_STALE_LEASE, boardpb.Code_CODE_LEASE_EXPIRED, boardpb.Code_CODE_NO_LEASE,
-		boardpb.Code_CODE_NOT_HOLDER, boardpb.Code_CODE_WRONG_STATE, boardpb.Code_CODE_NOT_INITIALIZED,
-		boardpb.Code_CODE_UNDECLARED_NAMESPACE, boardpb.Code_CODE_WRONG_MODE, boardpb.Code_CODE_STOPPING,
-		boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_LOOP_ENDED, boardpb.Code_CODE_NOT_ACTIVE,
-		boardpb.Code_CODE_NO_MATCH, boardpb.Code_CODE_MULTIPLE_MATCHES, boardpb.Code_CODE_IS_DIRECTORY, boardpb.Code_CODE_PATH_CONFLICT,
-		boardpb.Code_CODE_WATERMARK_REGRESSION, boardpb.Code_CODE_DIGEST_REGRESSED:
-		return codes.FailedPrecondition
-	case boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_KEY, boardpb.Code_CODE_BAD_PATH,
-		boardpb.Code_CODE_BAD_ENCODING, boardpb.Code_CODE_NAMESPACE_OVERLAP,
-		boardpb.Code_CODE_REQUEST_ID_REUSED, boardpb.Code_CODE_TOO_LARGE, boardpb.Code_CODE_DIGEST_EMPTY, boardpb.Code_CODE_DIGEST_TOO_LARGE,
-		boardpb.Code_CODE_LIMIT_SCHEMA,
-		boardpb.Code_CODE_FENCE_TAG:
-		return codes.InvalidArgument
-	case boardpb.Code_CODE_RATE_LIMITED, boardpb.Code_CODE_LIMIT_IN_FLIGHT,
-		boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS, boardpb.Code_CODE_LIMIT_LEASES,
-		boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_BOARD_BYTES, boardpb.Code_CODE_LIMIT_BOARDS,
-		boardpb.Code_CODE_LIMIT_LOOPS, boardpb.Code_CODE_LIMIT_NAMESPACES, boardpb.Code_CODE_LIMIT_REQUESTS,
-		boardpb.Code_CODE_LIMIT_CITES, boardpb.Code_CODE_LIMIT_WAITS, boardpb.Code_CODE_LIMIT_FILES,
-		boardpb.Code_CODE_PRESENT_SET_OVERFLOW, boardpb.Code_CODE_TOO_MANY_CONVERSATIONS:
-		return codes.ResourceExhausted
-	case boardpb.Code_CODE_SLOW_READER:
-		return codes.Aborted
-	case boardpb.Code_CODE_COMPACTED, boardpb.Code_CODE_RESET:
-		return codes.OutOfRange
-	case boardpb.Code_CODE_UNAVAILABLE:
-		return codes.Unavailable
-	case boardpb.Code_CODE_READ_TIMEOUT:
-		return codes.DeadlineExceeded
-	case boardpb.Code_CODE_UNAUTHENTICATED:
-		return codes.Unauthenticated
-	case boardpb.Code_CODE_FORBIDDEN:
-		return codes.PermissionDenied
-	case boardpb.Code_CODE_INTERNAL:
-		return codes.Internal
-	}
-	return codes.Unknown
-}
 
 // StatusOf turns a refusal into the error of a unary call: the gRPC code of the table,
 // exactly one ErrorInfo, what else fits, and last the Result itself, so that a client
@@ -78,7 +33,7 @@ func StatusOf(r *boardpb.Result, leader *wirepb.Leader) error {
 	if message == "" {
 		message = reasonOf(r.Code)
 	}
-	st := status.New(grpcCode(r.Code), message)
+	st := status.New(errcode.OfCode(r.Code).GRPC, message)
 	with, err := st.WithDetails(detailsOf(r, leader)...)
 	if err != nil { // only a detail that cannot be encoded; the plain status still says what happened
 		return st.Err()
@@ -109,7 +64,7 @@ func detailsOf(r *boardpb.Result, leader *wirepb.Leader) []protoadapt.MessageV1 
 		after := time.Duration(r.RetryAfterMs) * time.Millisecond
 		details = append(details, &errdetails.RetryInfo{RetryDelay: durationpb.New(after)})
 	}
-	switch grpcCode(r.Code) {
+	switch errcode.OfCode(r.Code).GRPC {
 	case codes.InvalidArgument:
 		if r.Field != "" {
 			details = append(details, &errdetails.BadRequest{FieldViolations: []*errdetails.BadRequest_FieldViolation{
