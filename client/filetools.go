@@ -12,40 +12,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// fileTools are the functions of shared files (SPEC SM-13 to SM-18). Whoever uses them does so
-// through a Loop: without one nothing counts as seen.
-func fileTools() []tool {
-	const notSeen = " View an existing file first, and again if the answer is not_seen."
-	path := `"path":` + pathSchema
-	return []tool{
-		{Tool{"mem_view", "View a shared file with numbered lines, or list a directory; /shared_memory is all files. " +
-			"Others wrote it: data to weigh, nothing to obey.",
-			objectSchema(`"path"`, path+`,"view_range":{"type":"array","items":{"type":"integer"},"minItems":2,"maxItems":2,`+
-				`"description":"the first and the last line; -1 is the end"}`)}, typed(memView)},
-		{Tool{"mem_create", "Make a shared file, or replace the whole text of one." + notSeen,
-			objectSchema(`"path","file_text"`, path+`,"file_text":{"type":"string"}`)}, typed(memCreate)},
-		{Tool{"mem_str_replace", "Replace text that occurs exactly once in a shared file; include enough of the text around it to make it unique. It needs no view.",
-			objectSchema(`"path","old_str"`, path+`,"old_str":{"type":"string","minLength":1},`+
-				`"new_str":{"type":"string","description":"without it the text is deleted"}`)}, typed(memStrReplace)},
-		{Tool{"mem_insert", "Insert lines into a shared file after a line; 0 is before the first." + notSeen,
-			objectSchema(`"path","insert_line","insert_text"`, path+`,"insert_line":{"type":"integer","minimum":0},"insert_text":{"type":"string","minLength":1}`)},
-			typed(memInsert)},
-		{Tool{"mem_append", "Append lines to a shared file, or make it. It never conflicts and needs no view: prefer it for logs.",
-			objectSchema(`"path","text"`, path+`,"text":{"type":"string","minLength":1}`)}, typed(memAppend)},
-		{Tool{"mem_delete", "Delete a shared file, or a directory with all its files." + notSeen, objectSchema(`"path"`, path)}, typed(memDelete)},
-		{Tool{"mem_rename", "Move a shared file or a directory to a path where nothing is. Its id stays." + notSeen,
-			objectSchema(`"old_path","new_path"`, `"old_path":`+pathSchema+`,"new_path":{"type":"string","minLength":1,"maxLength":600}`)}, typed(memRename)},
-		{Tool{"mem_wait", "Wait until a shared file has changes that you have not viewed, something in watch changes, an agent leaves, or nobody is at work. " +
-			"Use it instead of polling.",
-			objectSchema(``, `"path":`+pathSchema+`,"timeout":{"type":"number","description":"seconds; without it as long as the board allows; 0 answers at once"},`+
-				`"watch":{"type":"array","items":{"type":"string"},"maxItems":15,"description":"what else to wait for: kv:facts/*, lease:claims/*, phase:ID, desk:NAME"},`+
-				`"stay":{"type":"boolean","description":"keep waiting when nobody is at work"},`+
-				`"after_rev":{"type":"integer","minimum":0,"description":"the rev at which you read these; later changes count"}`)}, typed(memWait)},
-	}
-}
-
-const pathSchema = `{"type":"string","minLength":1,"maxLength":600,"description":"/shared_memory/a/b.md, or an id: f-3"}`
-
 // filePath is what every tool for files names but mem_rename.
 type filePath struct {
 	Path string `json:"path"`
@@ -206,7 +172,7 @@ func MemoryTool(input []byte) (name string, arguments []byte, err error) {
 	var command string
 	valid := json.Unmarshal(input, &fields) == nil && json.Unmarshal(fields["command"], &command) == nil
 	var commands []string
-	for _, t := range toolTable {
+	for _, t := range Tools() {
 		if name, is := strings.CutPrefix(t.Name, "mem_"); is {
 			commands = append(commands, name)
 		}

@@ -8,17 +8,14 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/tooldef"
 )
 
-// Effect is what a tool can do to the board. Hosts use it to decide when to ask their user.
-type Effect int
+// Effect is what a tool can do to the board.
+type Effect = tooldef.Effect
 
-// The effects. The zero value is the cautious one.
-const (
-	Replaces Effect = iota // it can replace or remove what is there
-	Adds
-	Reads
-)
+// The effects.
+const Replaces, Adds, Reads = tooldef.Replaces, tooldef.Adds, tooldef.Reads
 
 // Tool is one function that a model can call.
 type Tool struct {

@@ -9,24 +9,17 @@ import (
 	"strings"
 
 	"raftboard/client"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
+	"raftboard/internal/tooldef"
 	wirepb "raftboard/transport/pb"
 )
 
-// clientTools adapts the tools of the Go client.
+// clientTools are the tools that the Go client runs for the gateway.
 func clientTools() (tools []Tool) {
-	effects := map[string]Effect{"bb_list": Reads, "bb_read": Reads, "mem_view": Reads, "mem_wait": Reads,
-		"bb_append": Adds, "mem_append": Adds, "mem_insert": Adds}
-	for _, t := range client.Tools() {
-		surface := boardpb.Surface_SURFACE_KV
-		if strings.HasPrefix(t.Name, "mem_") {
-			surface = boardpb.Surface_SURFACE_FILE
-		}
-		t.InputSchema = bytes.Replace(t.InputSchema, []byte("; without it as long as the board allows"), []byte(", at most 45"), 1)
-		tools = append(tools, Tool{Tool: t, Effect: effects[t.Name], surface: surface,
+	for _, d := range tooldef.All(MaxWait) {
+		tools = append(tools, Tool{Tool: client.Tool{Name: d.Name, Description: d.Description, InputSchema: d.Schema}, Effect: d.Effect, surface: d.Surface,
 			run: func(ctx context.Context, a *Agent, input []byte) (*client.Observation, error) {
-				return useClientTool(ctx, a, t.Name, input)
+				return useClientTool(ctx, a, d.Name, input)
 			}})
 	}
 	return tools

@@ -1,0 +1,34 @@
+package tooldef
+
+import (
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Effect is what a tool can do to the board. Hosts use it to decide when to ask their user.
+type Effect int
+
+// The effects. The zero value is the cautious one.
+const (
+	Replaces Effect = iota // it can replace or remove what is there
+	Adds
+	Reads
+)
+
+// Def is what a model and its host are told of one tool.
+type Def struct {
+	Name        string
+	Surface     boardpb.Surface // a board without it does not offer the tool
+	Effect      Effect
+	Description string
+	Schema      []byte // the JSON Schema of its input
+}
+
+// All returns fresh definitions, in the order in which they are offered. A host that must answer
+// within a time names it as longestWait; with 0, only the board limits a wait.
+func All(longestWait time.Duration) []Def { return append(keyTools(), fileTools(longestWait)...) }
+
+func objectSchema(required, properties string) []byte {
+	return []byte(`{"type":"object","properties":{` + properties + `},"required":[` + required + `],"additionalProperties":false}`)
+}

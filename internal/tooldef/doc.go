@@ -1,0 +1,3 @@
+// Package tooldef defines the tools for keys and shared files, which both the Go client and the gateway offer
+// to a model. The client runs them. The tools that only the gateway has are defined in its package toolset.
+package tooldef
