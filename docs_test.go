@@ -70,11 +70,43 @@ func TestLinksBetweenPagesResolve(t *testing.T) {
 	}
 }
 
-func TestTheReadmeListsEveryPage(t *testing.T) {
-	listed := captures(`(?m)^\| \[[^]]+\]\(([^)]+)\) \|`, readPage(t, "README.md"))
+func TestTheMapListsEveryPage(t *testing.T) {
+	const theMap = "docs/README.md"
+	listed := []string{theMap}
+	for _, link := range captures(`\]\(([^)#]+)`, readPage(t, theMap)) {
+		listed = append(listed, filepath.ToSlash(filepath.Join("docs", link)))
+	}
 	for _, page := range pages(t) {
 		if !slices.Contains(listed, filepath.ToSlash(page)) {
-			t.Errorf("add %s to the table of pages in README.md", page)
+			t.Errorf("add %s to %s", page, theMap)
+		}
+	}
+}
+
+func TestTheReadmeLinksTheAnswersToCommonQuestions(t *testing.T) {
+	links := captures(`\]\(([^)]+)\)`, readPage(t, "README.md"))
+	for link, answer := range map[string]string{
+		"docs/alternatives.md#why-not-redis-or-a-sqlite-file": "Redis",
+		"docs/keys.md#update-a-key-safely":                    "--if-version",
+		"docs/namespaces.md#add-a-namespace":                  "raftboard board settings",
+		"docs/errors.md#exit-codes":                           "| 4 |",
+		"docs/credentials.md":                                 "raftboard token create",
+		"docs/upgrade.md":                                     "raftboard status",
+	} {
+		page, _, _ := strings.Cut(link, "#")
+		if !slices.Contains(links, link) || !strings.Contains(readPage(t, page), answer) {
+			t.Errorf("the README must link %s, and that page must show %q", link, answer)
+		}
+	}
+}
+
+func TestOnlyThePageAboutLevelsNamesAReleaseByItsCommit(t *testing.T) {
+	commits := strings.Fields(captures(`releases=\((.*?)\)`, readPage(t, "tools/common.sh"))[0])
+	for _, page := range append(pages(t), "README.md") {
+		for _, commit := range commits {
+			if named := strings.Contains(readPage(t, page), commit); named != (filepath.Base(page) == "levels.md") {
+				t.Errorf("%s, commit %s: docs/levels.md gives each release's commit, and other pages give its number", page, commit)
+			}
 		}
 	}
 }
