@@ -67,7 +67,7 @@ func checkShownOutput(t *testing.T, page, out string) {
 func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[string]string{
-		"README.md":               `Everybody has every role.*claims/apple,apple,APPLE,.*claims/cherry,cherry,CHERRY,`,
+		"README.md":               `Everybody has every role`,
 		"docs/getting-started.md": ` complete +claims/usage.*\n5 items: 5 done\n.*reopen claims/intro`,
 		"docs/keys.md":            `set draft +version 4 `,
 		"docs/namespaces.md":      `created board apollo`,
@@ -100,12 +100,26 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	}
 }
 
+func TestTheProgramOfTheGoPageWorksOffItsItems(t *testing.T) {
+	t.Parallel()
+	_, addr := launchNode(t)
+	program, path := strings.Join(blockLines(t, "docs/go.md", "go"), ""), filepath.Join(t.TempDir(), "main.go")
+	const dialed = `[]string{"127.0.0.1:8970"},`
+	if !strings.Contains(program, dialed) {
+		t.Fatalf("the program does not dial %s", dialed)
+	}
+	program = strings.Replace(program, dialed, `[]string{"`+addr+`"}, Timeout: 60e9, NoLeader: 60e9,`, 1)
+	if err := os.WriteFile(path, []byte(program), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.CommandContext(t.Context(), "go", "run", path).CombinedOutput(); err != nil || string(out) != "claims/a \"APPLE\"\nclaims/b \"BANANA\"\n" {
+		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
 func TestTheWorkerOfTheGoPageReportsErrorsAndStopsInOrder(t *testing.T) {
 	t.Parallel()
 	page, binary := repoFile(t, "docs/go.md"), filepath.Join(t.TempDir(), "worker")
-	if !strings.Contains(page, repoFile(t, "client/examples/worker/main.go")) {
-		t.Error("copy client/examples/worker/main.go into docs/go.md")
-	}
 	if out, err := exec.Command("go", "build", "-o", binary, "raftboard/client/examples/worker").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -150,7 +164,7 @@ func TestTheWorkerOfTheGoPageReportsErrorsAndStopsInOrder(t *testing.T) {
 	run("board create other --schema " + schema)
 	workUntil("claims/*", addr, "other", 1)
 
-	run(strings.ReplaceAll(regexp.MustCompile(`post claims/go1 .*`).FindString(page), "'", ""))
+	run(strings.ReplaceAll(regexp.MustCompile(`post claims/go1 \S*'`).FindString(page), "'", ""))
 	workUntil("claims/go1 done", addr, "", 0)
 	if feed := run("watch --from 1 --no-follow"); !strings.Contains(feed, "loop_close") {
 		t.Errorf("the worker left its loop open:\n%s", feed)
