@@ -1,106 +1,93 @@
 package suite
 
-import (
-	"slices"
+import "raftboard/jepsen/report"
 
-	"raftboard/jepsen/report"
-)
-
-// Record is the history of findings: every fault that these tests found in raftboard or in
-// what it stands on, the newest first, with the command that would find it again.
-//
-// jepsen/README.md shows the same list; a test compares them.
-func Record() []report.Found { return slices.Concat(december26(), november26()) }
-
-func december26() []report.Found {
+// Record lists the faults that these tests found, the newest first, for the page of a suite.
+// jepsen/README.md shows the rule and the test that keep each away; a test compares them.
+func Record() []report.Found {
 	return []report.Found{
 		{
 			When: "2026-12-17", How: "transcript × partition,kill,pause, sim", Seed: 17, Commit: "ecb2913",
 			What:    "a support without grounds gained them when the proposal it cites, which had been taken back, left the window of 30 messages",
-			Fixed:   "what was taken back grounds nothing, however long ago it was said",
+			Fixed:   "A retracted message supports nothing, even after it has left the window of 30 messages.",
 			Command: "go test ./fsm -run TestScripts/s4.10_05",
 		},
 		{
 			When: "2026-12-01", How: "register × kill, sim, a hundred times", Commit: "fd0dbc1",
 			What:    "gRPC opened a refused stream again by itself and held its lock meanwhile: a send waited without a bound, and virtual time stood still",
-			Fixed:   "the first request is sent before anybody receives, and nothing is kept for another try",
+			Fixed:   "The client sends a stream's first request before it receives, because gRPC holds a lock while it reopens a refused stream.",
 			Command: "go test ./jepsen/cmd/faults -run Recomputed -count 200",
 		},
 		{
 			When: "2026-12-01", How: "retry × one-way,flap,slow,replay, sim", Seed: 9, Commit: "5f36dfa",
 			What:    "the floor that came with the close of a loop was dropped, and a late request below it got a first answer",
-			Fixed:   "a close raises the floor like any other command; nothing was done twice before",
+			Fixed:   "Closing a loop raises its floor, so a late request below the floor is refused.",
 			Command: "go test ./fsm -run TestScripts/loop_close_raises_the_floor",
 		},
 		{
 			When: "2026-12-01", How: "go test ./... of a loaded machine", Commit: "4ea3347",
 			What:    "a node whose hung disk was given up heard of a newer term, and hashicorp/raft ended it by a panic",
-			Fixed:   "the goroutine that cannot save the term ends, and the process says what is wrong with the disk",
+			Fixed:   "A node that cannot save a new term reports its disk, where hashicorp/raft would panic.",
 			Command: "go test ./node -run TestP17ATermThatCannotBeSaved",
 		},
 		{
 			When: "2026-12-01", How: "register × members and append × corrupt, netns", Seed: 1, Commit: "5a5ab2f",
 			What:    "a client whose every known node had been replaced was unavailable for ever",
-			Fixed:   "a client in use asks for the members, and gives up those that are none",
+			Fixed:   "A client keeps learning the cluster's nodes, so it outlives all those in its configuration.",
 			Command: "go test ./client -run TestAClientOutlivesEveryNodeOfItsConfig",
 		},
 		{
 			When: "2026-12-01", How: "append × members,compaction with M22, sim", Seed: 1, Commit: "db50fbb",
 			What:    "a second Stop of a server held a lock while it waited for the first, and virtual time stood still",
-			Fixed:   "it waits for the end of the first without the lock",
+			Fixed:   "A second Stop of a server waits for the first without holding a lock.",
 			Command: "go test ./transport -run TestASecondStopWaitsForTheFirst",
 		},
-	}
-}
-
-func november26() []report.Found {
-	return []report.Found{
 		{
 			When: "2026-11-30", How: "go test ./... of a loaded machine", Commit: "72ce5ac",
 			What:    "a write that every node refuses for lack of space was answered \"unknown\" about once in 50",
-			Fixed:   "a try that the end of the call would cut short is not begun",
+			Fixed:   "The client begins no try that its deadline would cut short, so a refusal does not turn into an unknown outcome.",
 			Command: "go test ./transport -run TestP16ANodeWithLittleSpace -count 100",
 		},
 		{
 			When: "2026-11-30", How: "trials under netns", Commit: "115758c",
 			What:    "a follower far behind called itself ready while its snapshot was still on its way",
-			Fixed:   "ready asks the leader for a fence once after a start and after each loss of the leader",
+			Fixed:   "After a start or a lost leader, a follower is ready only once it has passed a read barrier.",
 			Command: "go test ./transport -run TestT83AFollower",
 		},
 		{
 			When: "2026-11-30", How: "trials of storage", Commit: "115758c",
 			What:    "a log without the snapshot it continues made hashicorp/raft panic at the start",
-			Fixed:   "the node looks before it starts raft, and refuses the directory with the way back",
+			Fixed:   "A node refuses a log without its snapshot, where hashicorp/raft would panic.",
 			Command: "go test ./node -run TestT82ALogThatLacks",
 		},
 		{
 			When: "2026-11-30", How: "register × corrupt, sim", Seed: 0, Commit: "115758c",
 			What:    "two snapshots with exchanged contents were accepted, and 50 entries went missing",
-			Fixed:   "the content of a snapshot names its index and term, and is compared with what raft asks for",
+			Fixed:   "A snapshot's content names its index and term, so a node notices exchanged files.",
 			Command: "go test ./node -run TestT82ANodeWithABroken",
 		},
 		{
 			When: "2026-11-30", How: "append × corrupt, netns", Seed: 1, Commit: "ef89a7e",
 			What:    "bbolt read behind the end of a log file that was cut short: SIGBUS, and no word on what to do",
-			Fixed:   "the file is measured against its own meta page and its pages are walked before it is opened",
+			Fixed:   "A node checks the size and pages of a bbolt file before it opens it, because a truncated one causes SIGBUS.",
 			Command: "go test ./node -run TestARaftFileThatWasCutShort",
 		},
 		{
 			When: "2026-11-30", How: "register × corrupt, sim and netns", Seed: 1, Commit: "e03ccf3",
 			What:    "a node with a damaged log entry neither ran nor exited",
-			Fixed:   "a store that fails while the node is opened is an error of the start",
+			Fixed:   "A node whose log store fails during the start exits with an error.",
 			Command: "go test ./transport -run TestANodeWithADamagedLog",
 		},
 		{
 			When: "2026-11-30", How: "append × corrupt, sim", Seed: 1, Commit: "161e882",
 			What:    "a flipped bit in a stored command was applied as another command",
-			Fixed:   "every log entry carries a checksum, and none is read without it",
+			Fixed:   "Every log entry has a checksum, so a flipped bit never runs as another command.",
 			Command: "go test ./node -run TestADamagedLogEntryIsNamed",
 		},
 		{
 			When: "2026-11-30", How: "retry × kill, sim", Seed: 0, Commit: "e59b239",
 			What:    "the repeat of a loop.close was answered with another key, and no loop",
-			Fixed:   "what is kept of an answer tells keys and loops apart",
+			Fixed:   "A repeated close of a loop returns its first answer, with the loop.",
 			Command: "go test ./fsm -run Script/loop_close_repeated",
 		},
 	}

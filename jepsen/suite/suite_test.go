@@ -12,18 +12,14 @@ import (
 	"raftboard/jepsen/suite"
 )
 
-// The readme shows the record of findings as suite.Record has it.
+// The readme shows the rule and the test of every finding in suite.Record.
 func TestTheReadmeShowsTheRecord(t *testing.T) {
 	text, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range suite.Record() {
-		by := f.How
-		if f.Seed > 0 {
-			by += fmt.Sprintf(", seed %d", f.Seed)
-		}
-		row := fmt.Sprintf("| %s | %s | %s, in %s | `%s` |", by, f.What, f.Fixed, f.Commit, f.Command)
+		row := fmt.Sprintf("| %s | `%s` |", f.Fixed, f.Command)
 		if !strings.Contains(string(text), row+"\n") {
 			t.Errorf("jepsen/README.md lacks this row:\n%s", row)
 		}
