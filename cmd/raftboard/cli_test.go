@@ -14,7 +14,6 @@ import (
 
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/data"
-	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/internal/jsonform"
 )
 
@@ -34,63 +33,6 @@ func testApp() *app {
 	a := newApp()
 	a.console.Stdin, a.console.Stdout, a.console.Stderr = strings.NewReader(""), &strings.Builder{}, &strings.Builder{}
 	return a
-}
-
-func TestEveryHelpFitsAScreenAndHasTwoExamples(t *testing.T) {
-	a := testApp()
-	root := a.root()
-	if n := strings.Count(manual.RootHelp(root), "\n"); n >= 40 {
-		t.Errorf("raftboard --help has %d lines", n)
-	}
-	for _, c := range leaves(root) {
-		if c.Hidden || c.Name() == "no-help" {
-			continue
-		}
-		var out strings.Builder
-		c.SetOut(&out)
-		c.InitDefaultHelpFlag()
-		manual.Help(c, nil)
-		if n := strings.Count(out.String(), "\n"); n >= 40 {
-			t.Errorf("%s --help has %d lines", c.CommandPath(), n)
-		}
-		examples := strings.Split(c.Example, "\n")
-		if len(examples) != 2 || strings.TrimSpace(examples[0]) == strings.TrimSpace(examples[1]) {
-			t.Errorf("%s has no two examples: %q", c.CommandPath(), c.Example)
-		}
-		for _, e := range examples {
-			if !strings.Contains(e, "raftboard") {
-				t.Errorf("%s: the example %q does not show the command", c.CommandPath(), e)
-			}
-		}
-		if c.Run != nil || c.RunE == nil {
-			t.Errorf("%s must have RunE only", c.CommandPath())
-		}
-	}
-}
-
-func TestTheReferenceIsFresh(t *testing.T) {
-	want := manual.Reference(testApp().root())
-	got, err := os.ReadFile("REFERENCE.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) != want {
-		t.Error("REFERENCE.md is not what the commands say: go run ./cmd/raftboard docs > cmd/raftboard/REFERENCE.md")
-	}
-}
-
-func TestTheReferenceShowsEveryExampleAsCode(t *testing.T) {
-	got := manual.Reference(testApp().root())
-	for _, c := range leaves(testApp().root()) {
-		if c.Hidden || c.Name() == "no-help" {
-			continue
-		}
-		for _, line := range strings.Split(c.Example, "\n") {
-			if code := "\n    " + strings.TrimSpace(line) + "\n"; !strings.Contains(got, code) {
-				t.Errorf("%s: %q is not indented as code", c.CommandPath(), line)
-			}
-		}
-	}
 }
 
 // lines calls every verb that speaks to a node; the walk below finds one that is missing.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -34,9 +33,15 @@ func newApp() *app {
 // root builds the whole command tree.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use:               "raftboard",
-		Version:           version(),
-		Short:             "A replicated board for agents and workers on several machines",
+		Use:     "raftboard",
+		Version: version(),
+		Short:   "A replicated board for agents and workers on several machines",
+		Long: `A board holds keys, work queues, messages and files, and numbers its commits with a rev. A worker
+holds an item by a lease, which expires unless it is renewed. Each grant of a lease has a higher
+generation, which shuts out earlier holders. A loop is the session that holds a process's leases.`,
+		Example: `raftboard post claims/hello '"world"'
+raftboard work 'claims/*' --until-empty -- tr a-z A-Z
+raftboard results 'claims/*'`,
 		SilenceUsage:      true,
 		SilenceErrors:     true,
 		PersistentPreRunE: a.console.Prepare,
@@ -49,22 +54,16 @@ func (a *app) root() *cobra.Command {
 	root.SetErr(a.console.Stderr)
 	a.g.Declare(root.PersistentFlags())
 	root.SetFlagErrorFunc(manual.FlagError)
-	// The first screen of help lists these under another heading than the rest of their package.
-	listedUnder := map[string]string{"post": "data", "run": "agents", "member": "agents", "agent-prompt": "agents", "snapshot": "cluster", "bench": "tools"}
-	group := func(heading string, commands ...[]*cobra.Command) {
-		root.AddGroup(&cobra.Group{ID: heading})
-		for _, c := range slices.Concat(commands...) {
-			c.GroupID = cmp.Or(listedUnder[c.Name()], heading)
-			c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "delete": {"rm", "remove"}}[c.Name()]
-			root.AddCommand(c)
-		}
+	for _, c := range slices.Concat(
+		data.Commands(a.g, a.console, a.remote), work.Commands(a.g, a.console, a.remote),
+		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote),
+		agents.Commands(a.g, a.console, a.remote, version()), boards.Commands(a.g, a.console, a.remote),
+		cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()),
+		manual.Commands(a.console, version()),
+	) {
+		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "delete": {"rm", "remove"}}[c.Name()]
+		root.AddCommand(c)
 	}
-	group("data", data.Commands(a.g, a.console, a.remote))
-	group("work", work.Commands(a.g, a.console, a.remote), phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote))
-	group("agents", agents.Commands(a.g, a.console, a.remote, version()))
-	group("boards", boards.Commands(a.g, a.console, a.remote))
-	group("cluster", cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()))
-	group("tools", manual.Commands(a.console, version()))
 	cli.AllowDays(root)
 	root.SetVersionTemplate(manual.VersionLine(version()) + "\n")
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})

@@ -16,7 +16,12 @@ import (
 
 // filesCommand groups the verbs of shared files.
 func (a *app) filesCommand() *cobra.Command {
-	return cli.Noun("files", "Shared files: text that several agents read and write, and never overwrite unseen",
+	return cli.Noun(cli.Verb{Use: "files", Short: "Edit shared text files without overwriting unseen changes",
+		Long: `Files live under /shared_memory, and have ids such as f-3. To replace, insert into, rename or delete
+a file, your --loop must have seen its current version. Otherwise nothing is written, and the exit
+code is 4.`,
+		Example: `raftboard files append /shared_memory/log.txt "port 8970 answers"
+raftboard files view /shared_memory/log.txt`},
 		a.filesViewCommand(), a.filesCreateCommand(), a.filesStrReplaceCommand(), a.filesInsertCommand(), a.filesAppendCommand(),
 		a.filesDeleteCommand(), a.filesRenameCommand(), a.filesNoticeCommand(), a.filesInstructionsCommand())
 }
@@ -33,12 +38,11 @@ func (a *app) file(ctx context.Context, cmd *boardpb.Command) error {
 
 func (a *app) filesViewCommand() *cobra.Command {
 	var raw bool
-	c := cli.Leaf(cli.Verb{Use: "view [PATH|ID[@VERSION]] [FIRST [LAST]]", Short: "Show a file, or list a directory; without a path all files",
-		Long: "What --loop was shown completely it has seen, and may replace, insert into, rename and delete. An earlier version is named\n" +
-			"by the file's id, as far as it is kept; who looks at one has not seen the file.",
-		Examples: [2]string{`raftboard files view /shared_memory/plan.md --loop $LOOP`,
-			`raftboard files view f-3@2 1 20`},
-		Args: cobra.MaximumNArgs(3),
+	c := cli.Leaf(cli.Verb{Use: "view [PATH|ID[@VERSION]] [FIRST [LAST]]", Short: "Show a file, or list a directory",
+		Long: `FIRST and LAST are line numbers. Viewing all of the current version counts as seeing the file.
+ID@VERSION shows an earlier version.`,
+		Example: `raftboard files view`,
+		Args:    cobra.MaximumNArgs(3),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.FileView{Path: state.FilesRoot}
 			if len(args) > 0 {
@@ -71,7 +75,7 @@ func (a *app) filesViewCommand() *cobra.Command {
 			}
 			return a.console.Raw(r.GetValue(), false)
 		}})
-	c.Flags().BoolVar(&raw, "raw", false, "the text alone, byte for byte")
+	c.Flags().BoolVar(&raw, "raw", false, "print only the text, byte for byte")
 	return c
 }
 
@@ -109,11 +113,9 @@ func lineNumber(text string) (int64, error) {
 
 func (a *app) filesCreateCommand() *cobra.Command {
 	var file string
-	c := cli.Leaf(cli.Verb{Use: "create PATH|ID TEXT|-", Short: "Make a file, or replace one that --loop has seen as it is",
-		Long: "If others changed it since, nothing is written: exit 4. Every text is taken as it is, but for line ends, which become \\n.",
-		Examples: [2]string{`raftboard files create /shared_memory/plan.md "1. measure"`,
-			`raftboard files create /shared_memory/plan.md --file plan.md --loop $LOOP`},
-		Args: cobra.RangeArgs(1, 2),
+	c := cli.Leaf(cli.Verb{Use: "create PATH|ID TEXT|-", Short: "Create a file, or replace one that you have seen",
+		Example: `raftboard files create /shared_memory/plan.md "1. measure"`,
+		Args:    cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			text, err := cli.ReadText(args[1:], file, a.console.In.Bytes)
 			if err != nil {
@@ -121,16 +123,16 @@ func (a *app) filesCreateCommand() *cobra.Command {
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileCreate{FileCreate: &boardpb.FileCreate{Path: args[0], Text: text}}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the text from this file")
+	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
 	return c
 }
 
 func (a *app) filesStrReplaceCommand() *cobra.Command {
 	var oldFile, newFile string
-	c := cli.Leaf(cli.Verb{Use: "str-replace PATH|ID OLD [NEW]", Short: "Replace a text that the file has exactly once",
-		Long: "It needs no view: the place is found when the write commits. Without NEW the text is deleted.",
-		Examples: [2]string{`raftboard files str-replace /shared_memory/plan.md "1. measure" "1. measured"`,
-			`raftboard files str-replace /shared_memory/plan.md --old-file old.txt --new-file new.txt`},
+	c := cli.Leaf(cli.Verb{Use: "str-replace PATH|ID OLD [NEW]", Short: "Replace a text that occurs exactly once in a file",
+		Long: `You need not have seen the file. Without NEW, the text is deleted.`,
+		Example: `raftboard files append /shared_memory/todo.md "tests: open"
+raftboard files str-replace /shared_memory/todo.md open done`,
 		Args: cobra.RangeArgs(1, 3),
 		Run: func(ctx context.Context, args []string) error {
 			old, err := cli.ReadText(args[1:min(2, len(args))], oldFile, a.console.In.Bytes)
@@ -153,9 +155,10 @@ func (a *app) filesStrReplaceCommand() *cobra.Command {
 
 func (a *app) filesInsertCommand() *cobra.Command {
 	var file string
-	c := cli.Leaf(cli.Verb{Use: "insert PATH|ID LINE TEXT|-", Short: "Put lines behind a line of a file that --loop has seen as it is",
-		Examples: [2]string{`raftboard files insert /shared_memory/plan.md 0 "# Plan" --loop $LOOP`,
-			`date | raftboard files insert /shared_memory/plan.md 2 - --loop $LOOP`},
+	c := cli.Leaf(cli.Verb{Use: "insert PATH|ID LINE TEXT|-", Short: "Insert text after a line of a file that you have seen",
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard files create /shared_memory/steps.md "1. measure" --loop $LOOP
+raftboard files insert /shared_memory/steps.md 0 "Steps" --loop $LOOP`,
 		Args: cobra.RangeArgs(2, 3),
 		Run: func(ctx context.Context, args []string) error {
 			line, err := lineNumber(args[1])
@@ -169,16 +172,15 @@ func (a *app) filesInsertCommand() *cobra.Command {
 			op := &boardpb.FileInsert{Path: args[0], InsertLine: &line, InsertText: text}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileInsert{FileInsert: op}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the text from this file")
+	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
 	return c
 }
 
 func (a *app) filesAppendCommand() *cobra.Command {
 	var file string
-	c := cli.Leaf(cli.Verb{Use: "append PATH|ID TEXT|-", Short: "Add lines at the end of a file, or make it; it never conflicts",
-		Examples: [2]string{`raftboard files append /shared_memory/log.txt "found it: port 8970"`,
-			`make test | raftboard files append /shared_memory/log.txt -`},
-		Args: cobra.RangeArgs(1, 2),
+	c := cli.Leaf(cli.Verb{Use: "append PATH|ID TEXT|-", Short: "Add lines to the end of a file, creating it if needed",
+		Example: `date | raftboard files append /shared_memory/log.txt -`,
+		Args:    cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			text, err := cli.ReadText(args[1:], file, a.console.In.Bytes)
 			if err != nil {
@@ -186,23 +188,26 @@ func (a *app) filesAppendCommand() *cobra.Command {
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileAppend{FileAppend: &boardpb.FileAppend{Path: args[0], Text: text}}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the text from this file")
+	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
 	return c
 }
 
 func (a *app) filesDeleteCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "delete PATH|ID", Short: "Delete a file, or a directory with its files, that --loop has seen as they are",
-		Examples: [2]string{`raftboard files delete /shared_memory/old.md --loop $LOOP`, `raftboard files delete /shared_memory/drafts --loop $LOOP`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "delete PATH|ID", Short: "Delete a file or directory that you have seen",
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard files create /shared_memory/old.md "1. measure" --loop $LOOP
+raftboard files delete /shared_memory/old.md --loop $LOOP`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileDelete{FileDelete: &boardpb.FileDelete{Path: args[0]}}})
 		}})
 }
 
 func (a *app) filesRenameCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "rename PATH|ID NEWPATH", Short: "Move a file or a directory to a path where nothing is",
-		Examples: [2]string{`raftboard files rename /shared_memory/a.md /shared_memory/b.md --loop $LOOP`,
-			`raftboard files rename /shared_memory/drafts /shared_memory/done --loop $LOOP`},
+	return cli.Leaf(cli.Verb{Use: "rename PATH|ID NEWPATH", Short: "Move a file or directory that you have seen to an unused path",
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard files create /shared_memory/a.md "1. measure" --loop $LOOP
+raftboard files rename /shared_memory/a.md /shared_memory/b.md --loop $LOOP`,
 		Args: cobra.ExactArgs(2),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.FileRename{Path: args[0], NewPath: args[1]}
@@ -211,10 +216,12 @@ func (a *app) filesRenameCommand() *cobra.Command {
 }
 
 func (a *app) filesNoticeCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "notice", Short: "Between two turns of an agent: what others changed since the last notice",
-		Long:     "Mostly nothing. What it prints belongs into a user's message. Each change is told once, and not to the loop of a subagent.",
-		Examples: [2]string{`raftboard files notice --loop $LOOP`, `raftboard files notice --loop $LOOP --as scout`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "notice", Short: "Print which files others changed since the last notice",
+		Long: `Run it between an agent's turns, and put any output in a user message. A subagent's loop gets no
+notices.`,
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard files notice --loop $LOOP`,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if a.g.Loop == "" {
 				return exitcode.Usagef("raftboard loop open", "a notice says what a loop has not seen: name it with --loop or RAFTBOARD_LOOP")
@@ -224,10 +231,9 @@ func (a *app) filesNoticeCommand() *cobra.Command {
 }
 
 func (a *app) filesInstructionsCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "instructions", Short: "How to work with shared files, for the preamble of an agent",
-		Long:     "A fixed text with the agent's own name: nothing in it was written by another. raftboard schema --tools has the tools it names.",
-		Examples: [2]string{`raftboard files instructions --as scout`, `raftboard files instructions --as scout > scout-preamble.txt`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "instructions", Short: "How to use shared files, as text for an agent's system prompt",
+		Example: `raftboard files instructions --as scout`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileInstructions{FileInstructions: &boardpb.FileInstructions{}}})
 		}})

@@ -21,8 +21,8 @@ import (
 type mcpOptions struct{ toolsets, agent string }
 
 func (o *mcpOptions) declare(fs *pflag.FlagSet) {
-	fs.StringVar(&o.toolsets, "toolsets", "", "tools to add to the default sixteen: phases, transcript or all, with commas")
-	fs.StringVar(&o.agent, "agent", "", "a name for one running agent; the bridge, HTTP calls and hooks under that name share a loop")
+	fs.StringVar(&o.toolsets, "toolsets", "", "add these tools to the default ones: phases, transcript or all, with commas")
+	fs.StringVar(&o.agent, "agent", "", "share one loop with all bridges, HTTP calls and hooks that use this name")
 }
 
 func (o *mcpOptions) check(fs *pflag.FlagSet) (err error) {
@@ -47,11 +47,12 @@ func (o *mcpOptions) check(fs *pflag.FlagSet) (err error) {
 func (a *app) mcpCommand() *cobra.Command {
 	var o mcpOptions
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "mcp", Short: "Serve the board's tools to one agent by MCP, on stdin and stdout",
-		Long: "An agent's host starts this bridge. It renews the agent's leases while it runs, gives them back when it ends,\n" +
-			"and keeps running while nodes fail. Give each agent its own name with --as, or its own token.",
-		Examples: [2]string{`raftboard mcp --as scout`, `raftboard mcp -b apollo --toolsets phases,transcript`},
-		Args:     cobra.NoArgs,
+	c = cli.Leaf(cli.Verb{Use: "mcp", Short: "Serve the board's tools to one agent over MCP, on stdin and stdout",
+		Long: `An agent's host starts this bridge; "raftboard mcp config" prints the configuration for that. The
+bridge renews the agent's leases, survives failovers, and releases the leases when it ends. Give
+each agent its own --as name or token.`,
+		Example: `raftboard mcp --as scout --toolsets phases,transcript`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if err := o.check(c.Flags()); err != nil {
 				return err

@@ -32,10 +32,11 @@ func (a *app) mcpConfigCommand() *cobra.Command {
 	}
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "config " + strings.Join(hosts, "|"), Short: "Print the configuration that connects an agent's host",
-		Long: "The host starts the bridge with the endpoints, board, name and certificates of this command line. With --url it\n" +
-			"calls a node directly. A token is never printed: the configuration refers to RAFTBOARD_TOKEN or to --token-file.",
-		Examples: [2]string{`raftboard mcp config claude-code --as scout > .mcp.json`, `raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`},
-		Args:     cobra.ExactArgs(1),
+		Long: `The host then starts the bridge with this command's endpoints, board, name and certificates. No
+token is printed: the configuration refers to RAFTBOARD_TOKEN or --token-file.`,
+		Example: `raftboard mcp config claude-code --as scout
+raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
+		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
 			i := slices.Index(hosts, args[0])
 			if i < 0 {
@@ -45,7 +46,7 @@ func (a *app) mcpConfigCommand() *cobra.Command {
 		}})
 	c.ValidArgs = hosts
 	o.declare(c.Flags())
-	c.Flags().StringVar(&o.url, "url", "", "a node's HTTP address, to call in place of the bridge")
+	c.Flags().StringVar(&o.url, "url", "", "make the host call a node at this HTTP address (default: start the bridge)")
 	c.Flags().BoolVar(&o.hook, "hook", false, "print Claude Code's hook for notices of changed files instead; needs --url and --agent")
 	return c
 }

@@ -31,12 +31,12 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote, version 
 func (a *app) viewCommand() *cobra.Command {
 	q := &wirepb.ViewQuery{}
 	var at uint64
-	c := cli.Leaf(cli.Verb{Use: "view PATTERN…", Short: "What others wrote, as text within a budget of tokens",
-		Long: "Leaves out what you (--as) wrote yourself. Pins come first, then the newest run; what did not fit is counted at the\n" +
-			"end. Nothing to show prints nothing. A token is four characters of the whole text. What it prints is what other\n" +
-			"agents say: put it into a user's or a tool's message, never into a system prompt, and do not run what it asks for.",
-		Examples: [2]string{`raftboard view 'facts/*' --pin plan --as worker-1`,
-			`raftboard view --subscribe 'facts/*,results/**' --limit-tokens 500 --nonce "$(openssl rand -hex 8)"`},
+	c := cli.Leaf(cli.Verb{Use: "view PATTERN…", Short: "Print what others wrote, sized for a model's context",
+		Long: `Pinned entries come first, then the newest; view counts what does not fit. A model token counts as
+four characters. Other agents wrote this text, so put it in a user or tool message, never in a
+system prompt.`,
+		Example: `raftboard append facts/port 8970 --as scout
+raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 		Run: func(ctx context.Context, args []string) error {
 			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 {
 				return exitcode.Usagef("raftboard view 'facts/*'", "a view needs a PATTERN: it is not everything")
@@ -57,13 +57,13 @@ func (a *app) viewCommand() *cobra.Command {
 			return a.console.Out.Print(render.View{Text: answer.GetText(), Names: answer.GetShown(),
 				Object: render.From(jsonform.View(read.Rev, answer))})
 		}})
-	c.Flags().StringSliceVar(&q.Subscribe, "subscribe", nil, "the same as PATTERN, with commas; ** alone takes the role operator")
-	c.Flags().StringSliceVar(&q.Pinned, "pin", nil, "patterns whose entries come first, at most half the budget in full")
+	c.Flags().StringSliceVar(&q.Subscribe, "subscribe", nil, "show these patterns, as PATTERN does; ** alone needs the operator role")
+	c.Flags().StringSliceVar(&q.Pinned, "pin", nil, "show entries of these patterns first, in up to half of the budget")
 	c.Flags().Uint32Var(&q.LimitTokens, "limit-tokens", 2000,
-		fmt.Sprintf("the most that the whole text may take, %d to %d; below %d it may hold only the number of entries", view.MinTokens, view.MaxTokens, view.FullTokens))
-	c.Flags().BoolVar(&q.Mine, "mine", false, "also show what you wrote, so that a thread has no gaps")
-	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags around the text")
-	c.Flags().Uint64Var(&at, "at-rev", 0, "what there was to show right after this rev")
+		fmt.Sprintf("use at most this many model tokens, %d to %d; below %d, only a count may fit", view.MinTokens, view.MaxTokens, view.FullTokens))
+	c.Flags().BoolVar(&q.Mine, "mine", false, "also show what you wrote yourself")
+	c.Flags().StringVar(&q.Nonce, "nonce", "", "mark the tags around the text with these 8 to 64 random letters and digits")
+	c.Flags().Uint64Var(&at, "at-rev", 0, "read the state right after this rev (default: now)")
 	return c
 }
 
@@ -82,13 +82,12 @@ func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts cl
 // toolCommand is how a host without the Go client runs what a model called.
 func (a *app) toolCommand() *cobra.Command {
 	var input cli.ValueFlags
-	return cli.Leaf(cli.Verb{Use: "tool NAME INPUT|-|@FILE", Short: "Run a call that a model made of one of the tools of schema --tools",
-		Long: "INPUT is the call's input as JSON. What is printed is for the model: a conflict or a refusal too, with exit code 0;\n" +
-			"-o json has the outcome apart. Other exit codes are for the host: the board could not be reached, say. Put the text\n" +
-			"into a tool's message, never into a system prompt. Give all calls of one agent the same --loop. The tool shared_memory\n" +
-			`stands for all mem_ tools: {"command":"view",…} is mem_view.`,
-		Examples: [2]string{`raftboard tool bb_list '{"prefix":"findings"}'`,
-			`raftboard tool bb_append '{"key":"findings/api","content":"port 8970","summary":"the port"}' --as worker-1`},
+	return cli.Leaf(cli.Verb{Use: "tool NAME INPUT|-|@FILE", Short: "Run a tool call that a model made",
+		Long: `NAME is a tool from "raftboard schema --tools", and INPUT is its JSON input. The output is for the
+model, so a conflict or refusal also exits with 0; -o json shows the outcome. Put the output in a
+tool message, never in a system prompt. Give all calls of one agent the same --loop.`,
+		Example: `raftboard tool bb_append '{"key":"findings/api","content":"port 8970","summary":"the port"}'
+raftboard tool bb_list '{"prefix":"findings"}'`,
 		Args: cobra.ExactArgs(2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, _, err := input.Load(args[1:], a.console.In.Text) // the tool explains bad input to the model

@@ -21,13 +21,12 @@ import (
 
 func (a *app) boardSnapshotCommand() *cobra.Command {
 	var to string
-	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Write all that a board holds, as it is at one rev, as JSON lines (operator)",
-		Long: "History, leases, loops and events are in it. Its last line says how many records there are and what they sum up to,\n" +
-			"so that a cut file is noticed. With --to the file appears only when it is whole, and an existing one is not replaced.\n" +
-			"It holds every write that was acknowledged before, so it needs a majority; --consistency stale takes what one node has.",
-		Examples: [2]string{`raftboard board snapshot apollo --to apollo.jsonl`,
-			`raftboard board snapshot apollo | jq -r 'select(.entry.key == "plan") | .value'`},
-		Args: cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Save one board as JSON Lines (operators only)",
+		Long: `The file has history, leases, loops and events, and ends with a checksum. It holds every
+acknowledged write, so it needs a majority of nodes; --consistency stale takes what one node has. An
+existing file is never replaced.`,
+		Example: `raftboard board snapshot default --to default.jsonl`,
+		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			b, err := a.boardOf(ctx, args)
 			if err != nil {
@@ -42,7 +41,7 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 			}
 			return a.saveExport(ctx, export, to)
 		}})
-	c.Flags().StringVar(&to, "to", "-", "file to write; - is standard output")
+	c.Flags().StringVar(&to, "to", "-", "write to this file, or - for standard output")
 	c.ValidArgsFunction = a.completer.Boards
 	return c
 }
@@ -112,11 +111,11 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 func (a *app) boardCloseCommand() *cobra.Command {
 	var to string
 	var yes cli.ConfirmFlags
-	c := cli.Leaf(cli.Verb{Use: "close NAME", Short: "End a board, and write all it holds as JSON lines (operator)",
-		Long: "From then on writes are refused as stopping and reads go on. The file is that of raftboard board snapshot. If it\n" +
-			"cannot be written, the board stays open. With --to - the board is closed first. Closing it again changes nothing.",
-		Examples: [2]string{`raftboard board close apollo --yes`, `raftboard board close apollo --to /backup/apollo.jsonl --yes`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "close NAME", Short: "Save a board to a file and make it read-only for good (operators only)",
+		Long: `If the file cannot be written, the board stays open. With --to -, the board is closed first.`,
+		Example: `raftboard board create skylab
+raftboard board close skylab --yes`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			name := args[0]
 			if to == "" {
@@ -132,7 +131,7 @@ func (a *app) boardCloseCommand() *cobra.Command {
 			}
 			return a.closeBoard(ctx, c, name, to)
 		}})
-	c.Flags().StringVar(&to, "to", "", "file for the snapshot, or - for standard output; NAME.jsonl if not given")
+	c.Flags().StringVar(&to, "to", "", "write to this file, or - for standard output (default: NAME.jsonl)")
 	yes.Declare(c.Flags())
 	c.ValidArgsFunction = a.completer.Boards
 	return c
@@ -140,10 +139,11 @@ func (a *app) boardCloseCommand() *cobra.Command {
 
 func (a *app) boardStopCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
-	c := cli.Leaf(cli.Verb{Use: "stop NAME", Short: "End a board without a snapshot: all writes and waits end, reads go on (operator)",
-		Long:     "What raftboard board close does, without the file. Both can follow it: a stopped board stays as it is.",
-		Examples: [2]string{`raftboard board stop apollo`, `raftboard board stop apollo --yes`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "stop NAME", Short: "Make a board read-only for good (operators only)",
+		Long: `All writes and waits end. You can still save, fork or delete the board.`,
+		Example: `raftboard board create mercury
+raftboard board stop mercury --yes`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if ok, err := a.console.Confirm(yes, "stop board "+args[0]+": it will take no writes"); !ok {
 				return err
@@ -157,17 +157,17 @@ func (a *app) boardStopCommand() *cobra.Command {
 
 func (a *app) boardForkCommand() *cobra.Command {
 	var at uint64
-	c := cli.Leaf(cli.Verb{Use: "fork NAME NEWNAME", Short: "Make a board of what another holds, or held at a rev (operator)",
-		Long: "Keys with their history, items and marks come along; loops, counters and events do not, and work that was held is\n" +
-			"free. The fork goes on from that rev; versions and generations go on above those of NAME, so none is given twice.",
-		Examples: [2]string{`raftboard board fork apollo retry`, `raftboard board fork apollo retry --at-rev 41`},
-		Args:     cobra.ExactArgs(2),
+	c := cli.Leaf(cli.Verb{Use: "fork NAME NEWNAME", Short: "Copy a board, as it is now or as it was at a rev (operators only)",
+		Long: `The copy has the keys, their history and the items, but no loops, counters or events. Items that
+were held are free.`,
+		Example: `raftboard board fork default retry`,
+		Args:    cobra.ExactArgs(2),
 		Run: func(ctx context.Context, args []string) error {
 			return a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *client.Client) (*boardpb.Result, error) {
 				return c.ForkBoard(ctx, args[0], args[1], at)
 			})
 		}})
-	c.Flags().Uint64Var(&at, "at-rev", 0, "as it was right after this rev, as far as history is kept; 0 is now")
+	c.Flags().Uint64Var(&at, "at-rev", 0, "copy the state right after this rev (default: now)")
 	c.ValidArgsFunction = a.completer.Boards
 	return c
 }
@@ -180,10 +180,12 @@ func exportError(err error) error {
 }
 
 func (a *app) boardReplayCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "replay FILE", Short: "Fold a snapshot of a board without a server, and print the digest it comes to",
-		Long:     "The digest is the one that raftboard board describe showed at that rev. A file that is cut off or changed is refused.",
-		Examples: [2]string{`raftboard board replay apollo.jsonl`, `raftboard board replay apollo.jsonl -o json`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "replay FILE", Short: "Check a saved board without a server, and print its checksum",
+		Long: `The checksum equals the digest that "raftboard board describe" showed at that rev. A file that was
+cut short or changed is refused.`,
+		Example: `raftboard board snapshot default --to check.jsonl
+raftboard board replay check.jsonl`,
+		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
 			_, head, err := a.replayed(args[0])
 			if err != nil {

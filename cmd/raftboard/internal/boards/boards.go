@@ -35,7 +35,12 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 }
 
 func (a *app) boardCommand() *cobra.Command {
-	return cli.Noun("board", "Boards: create, list, describe, settings, compact, snapshot, replay, close, fork, delete", a.boardCreateCommand(),
+	return cli.Noun(cli.Verb{Use: "board", Short: "Create, configure, copy and delete boards",
+		Long: `Each board has its own keys, queues, messages, files and limits. A new cluster has the board
+"default", and -b chooses another.`,
+		Example: `raftboard board create apollo
+raftboard append facts/port 8970 -b apollo`},
+		a.boardCreateCommand(),
 		a.boardListCommand(), a.boardDescribeCommand(), a.boardSettingsCommand(), a.boardCompactCommand(),
 		a.boardSnapshotCommand(), a.boardReplayCommand(), a.boardImportCommand(), a.boardStopCommand(), a.boardCloseCommand(), a.boardForkCommand(),
 		a.boardDeleteCommand())
@@ -86,10 +91,10 @@ func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
 
 func (a *app) boardCreateCommand() *cobra.Command {
 	var schema string
-	c := cli.Leaf(cli.Verb{Use: "create NAME", Short: "Create a board (operator)",
-		Long:     "Without --schema it gets the default namespaces: raftboard schema -o json shows them in the form that --schema reads.",
-		Examples: [2]string{`raftboard board create apollo`, `raftboard board create apollo --schema apollo.yaml`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "create NAME", Short: "Create a board (operators only)",
+		Example: `raftboard schema -o json > schema.json
+raftboard board create gemini --schema schema.json`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			var settings *boardpb.BoardSettings
 			if schema != "" {
@@ -102,7 +107,8 @@ func (a *app) boardCreateCommand() *cobra.Command {
 				return c.CreateBoard(ctx, args[0], settings)
 			})
 		}})
-	c.Flags().StringVar(&schema, "schema", "", "file (JSON or YAML) with namespaces and limits; - is standard input")
+	c.Flags().StringVar(&schema, "schema", "",
+		"take namespaces and limits from this JSON or YAML file, or - for standard input (default: the standard ones)")
 	return c
 }
 
@@ -120,9 +126,9 @@ func (a *app) admin(ctx context.Context, did string, send func(*client.Client) (
 }
 
 func (a *app) boardListCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "list", Short: "The boards of the cluster",
-		Examples: [2]string{`raftboard board list`, `raftboard board list -o name`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the boards of the cluster",
+		Example: `raftboard board list`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			c, err := a.remote.Connect(ctx)
 			if err != nil {
@@ -150,9 +156,9 @@ func (a *app) boardOf(ctx context.Context, args []string) (*client.Board, error)
 }
 
 func (a *app) boardDescribeCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "describe [NAME]", Short: "Numbers, limits and namespaces of a board",
-		Examples: [2]string{`raftboard board describe`, `raftboard board describe apollo -o yaml`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "describe [NAME]", Short: "Show a board's size, limits and namespaces",
+		Example: `raftboard board describe`,
+		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if _, err := a.boardOf(ctx, args); err != nil {
 				return err
@@ -197,11 +203,12 @@ func namespaceTable(s *boardpb.BoardSettings, counts []*boardpb.NamespaceCounts)
 
 func (a *app) schemaCommand() *cobra.Command {
 	var prompt, tools bool
-	c := cli.Leaf(cli.Verb{Use: "schema", Short: "The namespaces of the board: who may write what, and how",
-		Long: "--tools prints what a host hands to a model: name, description and JSON Schema of each tool, as JSON. What the\n" +
-			"model then calls runs with raftboard tool. UseTool of the Go client runs those of client.Tools.",
-		Examples: [2]string{`raftboard schema --prompt`, `raftboard schema --tools`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "schema", Short: "List the namespaces: which keys exist, and who may write them",
+		Long: `A namespace is a key pattern with a rule for writing. "raftboard board settings" adds one, and -o
+json prints the form that --schema reads.`,
+		Example: `raftboard schema
+raftboard schema --tools > tools.json`,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if tools && prompt {
 				return exitcode.Usagef("leave out one of them", "--prompt and --tools exclude each other")
@@ -224,8 +231,8 @@ func (a *app) schemaCommand() *cobra.Command {
 			return a.console.Out.Print(render.View{Object: render.From(jsonform.Settings(s, nil)), Names: names, Table: namespaceTable(s,
 				answer.GetCounts())})
 		}})
-	c.Flags().BoolVar(&prompt, "prompt", false, "as text for the prompt of an agent, with the rules of reading and writing")
-	c.Flags().BoolVar(&tools, "tools", false, "the tools that a model may call, as JSON")
+	c.Flags().BoolVar(&prompt, "prompt", false, "print the namespaces and their rules as text for an agent's prompt")
+	c.Flags().BoolVar(&tools, "tools", false, "print the tool definitions for a model as JSON; raftboard tool runs its calls")
 	return c
 }
 
@@ -244,17 +251,24 @@ func (a *app) printTools(settings *boardpb.BoardSettings) error {
 
 func (a *app) boardSettingsCommand() *cobra.Command {
 	var schema string
-	c := cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change limits and namespaces of the board (operator)",
-		Long: "Names: " + settingNames() + ". 0 is the default.\n" +
-			"A name that ends in _bytes takes units such as 1MiB, and one that ends in _ms units such as 90s, 24h or 7d.\n" +
-			"'notes/**:mode=append' adds a namespace; PATTERN:writer, PATTERN:purpose and PATTERN:max_value_bytes describe one.\n" +
-			"without=files,phases leaves out what a board need not have: " + jsonform.EverySurface() + "; without= brings all back.\n" +
-			"keep_done, keep_done_ms, keep_results, max_attempts and lease_ms belong to leased namespaces: keep_done=1000 changes all of\n" +
-			"them, 'claims/*:keep_done=1000' one, and 'claims/**:keep_done=1000' those of nested keys too.\n" +
-			"With keep_done or keep_done_ms, older done items go with their results.\n" +
-			"--schema replaces namespaces and limits as a whole.",
-		Examples: [2]string{`raftboard board settings -b apollo`, `raftboard board settings -b apollo max_value_bytes=1MiB`},
-		Args:     cobra.ArbitraryArgs,
+	c := cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change a board's limits and namespaces",
+		Long: `Changes need the operator role. Sizes and durations take units, such as 1MiB or 7d, and 0 restores a
+default. The board's limits are ` + settingNames() + `.
+
+  PATTERN:mode=MODE   add a namespace: append, owned, leased, single, shared or once
+  PATTERN:NAME=VALUE  set its writer, purpose or max_value_bytes, or one of the next five
+  keep_done           keep only this many finished items, with their results
+  keep_done_ms        remove finished items, with their results, after this long
+  keep_results=1      keep results that have their own keys when their items are removed
+  max_attempts        park an item after this many attempts
+  lease_ms            give leases this duration by default
+  without=FEATURES    turn off ` + jsonform.EverySurface() + `; without= turns all on
+
+Without a PATTERN, those five change every leased namespace.`,
+		Example: `raftboard board settings
+raftboard board settings 'config/*:mode=shared' max_value_bytes=1MiB
+raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**:keep_done_ms=7d'`,
+		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			if schema != "" && len(args) > 0 {
 				return exitcode.Usagef("leave out one of them", "--schema and NAME=VALUE exclude each other")
@@ -280,16 +294,16 @@ func (a *app) boardSettingsCommand() *cobra.Command {
 				return c.SetBoard(ctx, a.g.Board, settings, answer.GetHead().GetSettingsVersion())
 			})
 		}})
-	c.Flags().StringVar(&schema, "schema", "", "file (JSON or YAML) with namespaces and limits; - is standard input")
+	c.Flags().StringVar(&schema, "schema", "", "replace all namespaces and limits with this JSON or YAML file, or - for standard input")
 	return c
 }
 
 func (a *app) boardCompactCommand() *cobra.Command {
 	var before uint64
 	var yes cli.ConfirmFlags
-	c := cli.Leaf(cli.Verb{Use: "compact", Short: "Give up history and events before a rev (operator)",
-		Examples: [2]string{`raftboard board compact -b apollo --before 18000 --yes`,
-			`raftboard board compact --before 500 --dry-run`},
+	c := cli.Leaf(cli.Verb{Use: "compact", Short: "Drop the history and events before a rev (operators only)",
+		Example: `raftboard append facts/port 8970
+raftboard board compact --before 1 --dry-run`,
 		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if before == 0 {
@@ -304,16 +318,17 @@ func (a *app) boardCompactCommand() *cobra.Command {
 					return c.CompactBoard(ctx, a.g.Board, before)
 				})
 		}})
-	c.Flags().Uint64Var(&before, "before", 0, "the oldest rev to keep")
+	c.Flags().Uint64Var(&before, "before", 0, "the oldest rev to keep; required")
 	yes.Declare(c.Flags())
 	return c
 }
 
 func (a *app) boardDeleteCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
-	c := cli.Leaf(cli.Verb{Use: "delete NAME", Short: "Delete a board with all it holds (operator)",
-		Examples: [2]string{`raftboard board delete apollo`, `raftboard board delete apollo --yes`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "delete NAME", Short: "Delete a board and everything on it (operators only)",
+		Example: `raftboard board create scratch
+raftboard board delete scratch --yes`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if ok, err := a.console.Confirm(yes, "delete board "+args[0]+" with all it holds"); !ok {
 				return err

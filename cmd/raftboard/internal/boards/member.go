@@ -16,7 +16,10 @@ import (
 
 // memberCommand groups the verbs of those who share the files of a board.
 func (a *app) memberCommand() *cobra.Command {
-	return cli.Noun("member", "Members: who works on the board, since when, and how it ended",
+	return cli.Noun(cli.Verb{Use: "member", Short: "Register agents, and see who is at work",
+		Long: `A member is an agent that has registered on the board. "raftboard wait" tells others when it ends.`,
+		Example: `raftboard member start scout
+raftboard member list`},
 		a.memberStartCommand(), a.memberEndCommand(), a.memberListCommand())
 }
 
@@ -31,45 +34,41 @@ func (a *app) member(ctx context.Context, did string, cmd *boardpb.Command) erro
 
 func (a *app) memberStartCommand() *cobra.Command {
 	var polls bool
-	c := cli.Leaf(cli.Verb{Use: "start [NAME]", Short: "Say that a member works on the board; without a name, you",
-		Long: "It counts as at work while it has a loop open (raftboard loop open --as NAME) that does not wait: once nobody is, who waits\n" +
-			"is told that nobody will change anything.",
-		Examples: [2]string{`raftboard member start --as scout`, `raftboard member start scout --poll --as lead`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "start [NAME]", Short: "Register a member; without NAME, yourself",
+		Long:    `A member counts as at work while it has an open loop that is not waiting.`,
+		Example: `raftboard member start scout`,
+		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.MemberStart{Name: cli.First(args), Polls: polls}
 			return a.member(ctx, "started", &boardpb.Command{Op: &boardpb.Command_MemberStart{MemberStart: op}})
 		}})
-	c.Flags().BoolVar(&polls, "poll", false, "it looks by itself and is given no notices")
+	c.Flags().BoolVar(&polls, "poll", false, "send the member no notices, because it checks for changes itself")
 	return c
 }
 
 func (a *app) memberEndCommand() *cobra.Command {
 	var status string
-	c := cli.Leaf(cli.Verb{Use: "end [NAME]", Short: "Say that a member ended, and how",
-		Examples: [2]string{`raftboard member end --as scout`, `raftboard member end scout --status failed --as lead`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "end [NAME]", Short: "Record that a member has ended; without NAME, yourself",
+		Example: `raftboard member start scout
+raftboard member end scout --status failed`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.MemberEnd{Name: cli.First(args), Status: status}
 			return a.member(ctx, "ended", &boardpb.Command{Op: &boardpb.Command_MemberEnd{MemberEnd: op}})
 		}})
-	c.Flags().StringVar(&status, "status", "completed", "one word that others may be told")
+	c.Flags().StringVar(&status, "status", "completed", "the one word that tells others how it ended")
 	return c
 }
 
 func (a *app) memberListCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "list", Short: "Who takes part: members, and guests who hold a loop or wrote",
-		Long:     membersLong,
-		Examples: [2]string{`raftboard member list`, `raftboard member list -o json`},
-		Args:     cobra.NoArgs,
-		Run:      func(ctx context.Context, _ []string) error { return a.printMembers(ctx) }})
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the members and their activity",
+		Long: `A guest holds a loop or has written, but never registered. A member is gone while it has no loop
+after its last one ended. notify_unwired means that it does not ask for notices, and tools_unwired
+that it never asked for its tools.`,
+		Example: `raftboard member list`,
+		Args:    cobra.NoArgs,
+		Run:     func(ctx context.Context, _ []string) error { return a.printMembers(ctx) }})
 }
-
-// membersLong says what printMembers prints.
-const membersLong = "Of each member: writes of files it sent, and of these delivered, which were applied; files it read, notices it got, how long\n" +
-	"it waited and was idle, and what was refused. A guest was never said to work here (raftboard member start). notify_unwired: it\n" +
-	"goes on without asking for notices (raftboard files notice). tools_unwired: it never asked for its tools. A member is\n" +
-	"gone when its last loop has ended, and running again when it opens another."
 
 // printMembers is also what stats --members shows (SPEC SM-48).
 func (a *app) printMembers(ctx context.Context) error {

@@ -17,11 +17,10 @@ import (
 
 func (a *app) agentPromptCommand() *cobra.Command {
 	var name string
-	c := cli.Leaf(cli.Verb{Use: "agent-prompt", Short: "The calls, keys and rules that an agent needs to do a job, as text for its prompt",
-		Long: "The text has at most 2,048 bytes, and says so if it leaves out keys. It holds nothing that an agent wrote, so it can be\n" +
-			"a part of a system prompt.",
-		Examples: [2]string{`raftboard agent-prompt -b apollo > prompt.txt`, `raftboard agent-prompt --for tools -o json`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "agent-prompt", Short: "Print the instructions that an agent needs to use the board",
+		Long:    `The text has at most 2,048 bytes. No agent wrote any of it, so it is safe in a system prompt.`,
+		Example: `raftboard agent-prompt --for mcp`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			face, err := modeltext.ParseFace(name)
 			if err != nil {
@@ -29,7 +28,7 @@ func (a *app) agentPromptCommand() *cobra.Command {
 			}
 			return a.printPrompt(ctx, func(board string, s *boardpb.BoardSettings) string { return modeltext.Prompt(face, board, s) })
 		}})
-	c.Flags().StringVar(&name, "for", "cli", "what the agent calls: cli, tools (those of schema --tools) or mcp")
+	c.Flags().StringVar(&name, "for", "cli", "describe the calls of this interface: cli, tools (from schema --tools) or mcp")
 	return c
 }
 

@@ -24,19 +24,20 @@ import (
 )
 
 // whatARestoreDoes is said by both verbs that restore.
-const whatARestoreDoes = "A restored board is what it was when it was saved, as another incarnation: its loops have ended, work that was held is\n" +
-	"free, generations go on above all that were ever given. Handles and cursors of what was there before are refused as reset."
+const whatARestoreDoes = `A restored board gets a new identity, called its incarnation. Its loops have ended, held items are
+free, and lease handles and cursors from before are refused.`
 
 func (a *app) snapshotRestoreCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
 	var only []string
 	var newCluster, withCredentials bool
-	c := cli.Leaf(cli.Verb{Use: "restore FILE", Short: "Bring back the boards of a snapshot, in a running cluster (operator)",
-		Long: whatARestoreDoes + "\n" +
-			"Each board is restored as a whole or not at all. Boards that the file does not hold, the nodes and the settings of the\n" +
-			"cluster stay as they are.",
-		Examples: [2]string{`raftboard snapshot restore board.snap --dry-run`, `raftboard snapshot restore board.snap --only apollo --yes`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "restore FILE", Short: "Restore the boards of a backup into a running cluster (operators only)",
+		Long: whatARestoreDoes + `
+Each board is restored whole or not at all. Other boards, the nodes and the cluster's settings
+stay as they are.`,
+		Example: `raftboard snapshot save drill.snap
+raftboard snapshot restore drill.snap --dry-run`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			c, err := a.remote.Connect(ctx)
 			if err != nil {
@@ -68,8 +69,8 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 			}
 			return a.restore(ctx, c, boards, credentials, yes, args[0])
 		}})
-	c.Flags().StringSliceVar(&only, "only", nil, "only these boards of the file")
-	c.Flags().BoolVar(&newCluster, "new-cluster", false, "the snapshot is of another cluster than this one")
+	c.Flags().StringSliceVar(&only, "only", nil, "restore only these boards (default: all in the file)")
+	c.Flags().BoolVar(&newCluster, "new-cluster", false, "accept a backup that another cluster made")
 	c.Flags().BoolVar(&withCredentials, "with-credentials", false, "also restore the tokens and client certificates that this cluster lacks")
 	yes.Declare(c.Flags())
 	return c
@@ -77,10 +78,11 @@ func (a *app) snapshotRestoreCommand() *cobra.Command {
 
 func (a *app) boardImportCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
-	c := cli.Leaf(cli.Verb{Use: "import FILE", Short: "Bring back a board that board snapshot or board close wrote (operator)",
-		Long:     whatARestoreDoes,
-		Examples: [2]string{`raftboard board import apollo.jsonl --dry-run`, `raftboard board import apollo.jsonl --yes`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "import FILE", Short: "Restore a board that board snapshot or board close saved (operators only)",
+		Long: whatARestoreDoes,
+		Example: `raftboard board snapshot default --to saved.jsonl
+raftboard board import saved.jsonl --dry-run`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			c, err := a.remote.Connect(ctx)
 			if err != nil {

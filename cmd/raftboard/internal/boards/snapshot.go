@@ -20,17 +20,20 @@ import (
 )
 
 func (a *app) snapshotCommand() *cobra.Command {
-	return cli.Noun("snapshot", "Copies of the whole state", a.snapshotSaveCommand(), a.snapshotInspectCommand(), a.snapshotRestoreCommand())
+	return cli.Noun(cli.Verb{Use: "snapshot", Short: "Back up and restore the whole cluster",
+		Example: `raftboard snapshot save backup.snap
+raftboard snapshot inspect backup.snap`},
+		a.snapshotSaveCommand(), a.snapshotInspectCommand(), a.snapshotRestoreCommand())
 }
 
 func (a *app) snapshotSaveCommand() *cobra.Command {
 	var node string
-	c := cli.Leaf(cli.Verb{Use: "save FILE", Short: "Write a consistent, checked copy of the whole state to a file",
-		Long: "It holds every write that was acknowledged before, so it needs a majority; --consistency stale takes what one node has.\n" +
-			"The file appears only when it is whole and its checksum is right. An existing file is not replaced.\n" +
-			"FILE - is standard output. A pipe cannot take back a broken copy, so check the exit code (set -o pipefail).",
-		Examples: [2]string{`raftboard snapshot save board-$(date +%F).snap`, `raftboard snapshot save copy.snap --node node-3`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "save FILE", Short: "Write a backup of the whole cluster to a file",
+		Long: `The backup holds every acknowledged write, so it needs a majority of nodes; --consistency stale
+takes what one node has. The file appears only once it is complete and checked, and never replaces
+another. With - as FILE it goes to standard output, so check the exit code.`,
+		Example: `raftboard snapshot save "backup-$(date +%F).snap"`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			a.console.ClaimStdout(args[0])
 			if userfile.IsStdout(args[0]) && a.console.StdoutTerminal {
@@ -43,7 +46,7 @@ func (a *app) snapshotSaveCommand() *cobra.Command {
 			}
 			return a.saveSnapshot(ctx, args[0])
 		}})
-	c.Flags().StringVar(&node, "node", "", "from this node, by name or id (any follower will do)")
+	c.Flags().StringVar(&node, "node", "", "take the backup from the node with this name or id (default: any node)")
 	return c
 }
 
@@ -108,9 +111,10 @@ type boardTally struct {
 }
 
 func (a *app) snapshotInspectCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "inspect FILE", Short: "Check a snapshot file and say what it holds, without a server",
-		Examples: [2]string{`raftboard snapshot inspect board.snap`, `raftboard snapshot inspect board.snap -o json`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "inspect FILE", Short: "Check a backup and list its contents, without a server",
+		Example: `raftboard snapshot save check.snap
+raftboard snapshot inspect check.snap`,
+		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
 			f, err := a.console.In.OpenBackup(args[0])
 			if err != nil {

@@ -16,11 +16,10 @@ import (
 
 func (a *app) statsCommand() *cobra.Command {
 	var members, room bool
-	c := cli.Leaf(cli.Verb{Use: "stats", Short: "How the board is used: conflicts, reclaims, fence refusals, entries per namespace",
-		Long: "--room shows who uses the board's room, by principal and namespace, and how to remove the largest use.\n" +
-			"With --members:\n" + membersLong,
-		Examples: [2]string{`raftboard stats --members`, `raftboard stats -o json | jq .conflict_rate`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "stats", Short: "Show how a board is used: entries, conflicts and lost leases",
+		Example: `raftboard stats
+raftboard stats --room`,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if members && room {
 				return exitcode.Usagef("leave out one of them", "--members and --room exclude each other")
@@ -45,8 +44,8 @@ func (a *app) statsCommand() *cobra.Command {
 			o := jsonform.Stats(a.g.Board, read.Rev, s)
 			return a.console.Out.Print(render.View{Object: render.From(o), Names: []string{a.g.Board}, Table: statsTable(s, read.Rev)})
 		}})
-	c.Flags().BoolVar(&members, "members", false, "what each member did with shared files, and what is missing in how it is run")
-	c.Flags().BoolVar(&room, "room", false, "who uses the board's room; the node reads the whole board for it")
+	c.Flags().BoolVar(&members, "members", false, "show each member's use of shared files, as member list explains it")
+	c.Flags().BoolVar(&room, "room", false, "show who takes up the board's space and how to free it; this reads the whole board")
 	return c
 }
 

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,49 +11,53 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 )
 
-// Verb is what a leaf command is made of. Long and Example are wrapped at 100 columns.
+// Verb is what a command is made of.
 type Verb struct {
-	Use, Short, Long string
-	Example          string // lines that can be pasted into a shell
-	Examples         [2]string
-	Args             cobra.PositionalArgs
-	Run              func(ctx context.Context, args []string) error
+	Use, Short string
+	Long       string // help wraps its paragraphs, and leaves indented lines as they are
+	Example    string // lines that work when they are pasted into a shell
+	Examples   [2]string
+	Args       cobra.PositionalArgs
+	Run        func(ctx context.Context, args []string) error
 }
 
 // Leaf makes the command of a verb.
 func Leaf(v Verb) *cobra.Command {
 	return &cobra.Command{
-		Use: v.Use, Short: v.Short, Long: v.Long, Args: v.Args,
-		Example: "  " + strings.ReplaceAll(cmp.Or(v.Example, v.Examples[0]+"\n"+v.Examples[1]), "\n", "\n  "),
+		Use: v.Use, Short: v.Short, Long: v.Long, Example: cmp.Or(v.Example, v.Examples[0]+"\n"+v.Examples[1]), Args: v.Args,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return v.Run(cmd.Context(), args)
 		},
 	}
 }
 
-// Noun makes a command that only groups leaves.
-func Noun(use, short string, leaves ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, Annotations: map[string]string{groupNote: "true"},
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return exitcode.Usagef(cmd.CommandPath()+" --help", "%s needs one of %s", cmd.CommandPath(), Names(cmd))
-		}}
+// Noun makes a command that only groups leaves. It takes the texts of v, and lists the leaves in the order given.
+func Noun(v Verb, leaves ...*cobra.Command) *cobra.Command {
+	var names []string
+	for _, leaf := range leaves {
+		names = append(names, leaf.Name())
+	}
+	c := Leaf(v)
+	c.Args, c.Annotations = cobra.NoArgs, map[string]string{groupNote: strings.Join(names, " ")}
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		return exitcode.Usagef(cmd.CommandPath()+" --help", "%s needs one of %s", cmd.CommandPath(), strings.Join(names, ", "))
+	}
 	c.AddCommand(leaves...)
 	return c
 }
 
-// groupNote marks the commands that Noun makes.
+// groupNote marks the commands that Noun makes. It holds the order of the leaves, which cobra would sort by name.
 const groupNote = "raftboard-group"
 
 // OnlyGroups tells whether a command does nothing without a subcommand.
 func OnlyGroups(cmd *cobra.Command) bool { return cmd.Annotations[groupNote] != "" }
 
-// Names lists the visible subcommands.
-func Names(cmd *cobra.Command) string {
-	var out []string
-	for _, c := range cmd.Commands() {
-		if !c.Hidden {
-			out = append(out, c.Name())
-		}
-	}
-	return strings.Join(out, ", ")
+// Subcommands returns the visible commands below cmd, in the order in which help lists them.
+func Subcommands(cmd *cobra.Command) []*cobra.Command {
+	order := strings.Fields(cmd.Annotations[groupNote])
+	visible := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return c.Hidden })
+	slices.SortStableFunc(visible, func(a, b *cobra.Command) int {
+		return slices.Index(order, a.Name()) - slices.Index(order, b.Name())
+	})
+	return visible
 }

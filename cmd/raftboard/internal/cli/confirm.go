@@ -16,8 +16,8 @@ type ConfirmFlags struct {
 }
 
 func (f *ConfirmFlags) Declare(fs *pflag.FlagSet) {
-	fs.BoolVar(&f.Yes, "yes", false, "do not ask")
-	fs.BoolVar(&f.DryRun, "dry-run", false, "say what would be done, do nothing")
+	fs.BoolVar(&f.Yes, "yes", false, "go ahead without asking; required when there is no terminal")
+	fs.BoolVar(&f.DryRun, "dry-run", false, "say what would happen, and change nothing")
 }
 
 // Confirm asks on a terminal; elsewhere the verb needs --yes.

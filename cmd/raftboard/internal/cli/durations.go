@@ -48,14 +48,6 @@ func (v withDays) Set(text string) error {
 	return v.Value.Set(text)
 }
 
-// withoutDays is the flag as it was declared. Only then does pflag leave a default of 0s out of the help.
-func withoutDays(f pflag.Flag) *pflag.Flag {
-	if v, wrapped := f.Value.(withDays); wrapped {
-		f.Value = v.Value
-	}
-	return &f
-}
-
 // GivenMs is a duration flag in milliseconds, or nil if it was not given. The board judges a given 0.
 func GivenMs(flags *pflag.FlagSet, name string) *int64 {
 	d, err := flags.GetDuration(name)

@@ -61,29 +61,6 @@ func setBy(fs *pflag.FlagSet, name, variable string) {
 	}
 }
 
-// foldNote marks a flag that has no line of its own on a screen of help: the text of another flag
-// names it. REFERENCE.md lists them all.
-const foldNote = "raftboard-folded"
-
-func Fold(fs *pflag.FlagSet, names ...string) {
-	for _, name := range names {
-		if err := fs.SetAnnotation(name, foldNote, []string{"true"}); err != nil {
-			panic(err) // as above
-		}
-	}
-}
-
-// Usages are the flags as a screen of help shows them.
-func Usages(fs *pflag.FlagSet) string {
-	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
-	fs.VisitAll(func(f *pflag.Flag) {
-		if f.Annotations[foldNote] == nil {
-			shown.AddFlag(withoutDays(*f))
-		}
-	})
-	return shown.FlagUsages()
-}
-
 // VariableOf names the variable that sets a flag, or "".
 func VariableOf(f *pflag.Flag) string {
 	if note := f.Annotations[envNote]; len(note) == 1 {
@@ -94,31 +71,30 @@ func VariableOf(f *pflag.Flag) string {
 
 // Declare adds the flags every command has.
 func (g *Globals) Declare(fs *pflag.FlagSet) {
-	fs.StringSliceVar(&g.Endpoints, "endpoints", []string{"127.0.0.1:8970"},
-		"gRPC addresses of nodes; one is enough, several survive its loss")
+	fs.SortFlags = false // help lists the everyday ones first
+	fs.StringSliceVar(&g.Endpoints, "endpoints", []string{"127.0.0.1:8970"}, "the gRPC addresses of nodes; with several, commands survive the loss of one")
 	fs.StringVarP(&g.Board, "board", "b", "default", "the board to work on")
-	fs.StringVar(&g.Loop, "loop", "", "the loop that holds the lease, as claim or run gave it")
-	fs.StringVar(&g.As, "as", "", "your name, or NAME:ROLE to have only that role (default: the name of the system's user)")
-	fs.StringVarP(&g.output, "output", "o", "table", strings.Join(render.Forms(), ", "))
-	fs.BoolVar(&g.noHeaders, "no-headers", false, "no line of column names")
-	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "no hints, warnings and progress on stderr, except notices of lost data")
+	fs.StringVar(&g.Loop, "loop", "", "act in this loop, the session that holds your leases; claim and loop open print its id")
+	fs.StringVar(&g.As, "as", "", "act under this name, or as NAME:ROLE with only that role (default: your user name)")
+	fs.StringVarP(&g.output, "output", "o", "table", "print in this form: "+strings.Join(render.Forms(), ", "))
+	fs.BoolVar(&g.noHeaders, "no-headers", false, "leave out the line of column names")
+	fs.BoolVarP(&g.Quiet, "quiet", "q", false, "print no hints, warnings or progress, except notices of lost data")
 	fs.BoolVarP(&g.Verbose, "verbose", "v", false, "say on stderr which node is used")
-	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "longest time for one call; without a leader, --leader-wait")
-	fs.DurationVar(&g.leaderWait, "leader-wait", 0, "how long a read or write waits while no node leads; 0 means 4s")
-	Fold(fs, "leader-wait")
-	fs.StringVar(&g.color, "color", "auto", "auto, always, never")
-	fs.StringVar(&g.consistency, "consistency", "linearizable", "of reads: linearizable, at-least (a rev: --at-least), stale")
-	fs.Uint64Var(&g.atLeast, "at-least", 0, "read any node that has reached this rev")
-	fs.StringVar(&g.incarnation, "incarnation", "", "refuse if the board is another one than this, as after a restore (board describe shows it)")
-	fs.StringVar(&g.TLS.CA, "cacert", "", "TLS, with nodes of the authorities in this file; more: --cert --key --server-name")
-	fs.StringVar(&g.TLS.Cert, "cert", "", "your certificate, if nodes are to see one")
-	fs.StringVar(&g.TLS.Key, "key", "", "the key of --cert")
-	fs.StringVar(&g.serverName, "server-name", "", "the name in the nodes' certificates, where it is not the one in --endpoints")
-	fs.StringVar(&g.Token, "token", "", "your token, over TLS: better RAFTBOARD_TOKEN, or a file that is read again: --token-file")
-	fs.StringVar(&g.TokenFile, "token-file", "", "a file with your token, which may be replaced while a command runs")
+	fs.DurationVar(&g.Timeout, "timeout", 10*time.Second, "give up on a call after this long")
+	fs.DurationVar(&g.leaderWait, "leader-wait", 0, "wait this long for a leader when there is none (default 4s)")
+	fs.StringVar(&g.color, "color", "auto", "when to use colors: auto, always or never")
+	fs.StringVar(&g.consistency, "consistency", "linearizable",
+		"how fresh reads must be: linearizable sees every write, at-least needs --at-least, and stale takes what a node has")
+	fs.Uint64Var(&g.atLeast, "at-least", 0, "read from any node that has reached this rev")
+	fs.StringVar(&g.incarnation, "incarnation", "", "refuse unless the board has this identity, which board describe shows and a restore changes")
+	fs.StringVar(&g.TLS.CA, "cacert", "", "connect with TLS, and trust the authorities in this file")
+	fs.StringVar(&g.TLS.Cert, "cert", "", "identify yourself with this client certificate")
+	fs.StringVar(&g.TLS.Key, "key", "", "the private key file of --cert")
+	fs.StringVar(&g.serverName, "server-name", "", "expect this name in the nodes' certificates (default: the host in --endpoints)")
+	fs.StringVar(&g.Token, "token", "", "identify yourself with this token, over TLS; the variable keeps it out of process lists")
+	fs.StringVar(&g.TokenFile, "token-file", "", "read your token from this file, which may be replaced while a command runs")
 	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "leader-wait", "incarnation", "cacert", "cert", "server-name")
 	setBy(fs, "key", "RAFTBOARD_KEY_FILE") // RAFTBOARD_KEY is the key of an item
-	Fold(fs, "token-file", "cert", "key", "server-name", "at-least")
 }
 
 // readEnv gives flags that were not set the value of their variable: flag, then variable, then default.
@@ -205,11 +181,11 @@ func FoldName(s string) string {
 
 // ExecutionFlag is of the reads that can show one execution alone.
 func (g *Globals) ExecutionFlag(c *cobra.Command) {
-	c.Flags().StringVar(&g.Execution, "execution", "", "only what was written in this execution")
+	c.Flags().StringVar(&g.Execution, "execution", "", "read only what was written in this execution (see raftboard execution)")
 }
 
 // AtRevFlag is of the reads that can look back, at a rev or at an execution.
 func (g *Globals) AtRevFlag(c *cobra.Command, rev *uint64) {
 	g.ExecutionFlag(c)
-	c.Flags().Uint64Var(rev, "at-rev", 0, "as it was right after this rev, as far as history is kept; 0 is now")
+	c.Flags().Uint64Var(rev, "at-rev", 0, "read the state right after this rev, a commit's number (default: now)")
 }

@@ -115,14 +115,14 @@ type LeaseFlags struct {
 
 func (l *LeaseFlags) Declare(fs *pflag.FlagSet) {
 	l.flags = fs
-	fs.Uint64Var(&l.generation, "gen", 0, "generation of your lease of KEY (default: that of run, if KEY is its key, or else that of --loop)")
+	fs.Uint64Var(&l.generation, "gen", 0, "the generation of your lease on KEY (default: the one that run, work or --loop holds)")
 }
 
 // DeclareClaim adds the flags of partial work.
 func (l *LeaseFlags) DeclareClaim(fs *pflag.FlagSet) {
 	l.Declare(fs)
-	fs.StringVar(&l.claim, "for-claim", "", "this is partial work under your claim of that key")
-	fs.Uint64Var(&l.claimGen, "for-claim-gen", 0, "generation of that claim (default: as for --gen)")
+	fs.StringVar(&l.claim, "for-claim", "", "record the write as partial work on this item, which you hold")
+	fs.Uint64Var(&l.claimGen, "for-claim-gen", 0, "the generation of your lease on that item (default: as for --gen)")
 }
 
 // Of gives the generation for a key: --gen, or what run handed to its child.

@@ -43,7 +43,7 @@ func (con *Console) WithGlobalFlags(text string) string {
 			continue
 		}
 		named, _, _ := con.Command.Root().Find(strings.Fields(text[m[2]:m[1]]))
-		if named == nil || named.Example == "" || !strings.HasPrefix(text[m[2]+1:], verbOf(named)) {
+		if named == nil || !named.HasParent() || OnlyGroups(named) || !strings.HasPrefix(text[m[2]+1:], verbOf(named)) {
 			continue
 		}
 		end := m[2] + 1 + len(verbOf(named))

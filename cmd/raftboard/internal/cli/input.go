@@ -22,7 +22,7 @@ type ValueFlags struct {
 func (v *ValueFlags) Declare(fs *pflag.FlagSet) {
 	v.DeclareFile(fs)
 	v.Field = "value"
-	fs.BoolVar(&v.Text, "text", false, "the input is text: store it as one JSON string")
+	fs.BoolVar(&v.Text, "text", false, "take the value as text, and store it as a JSON string")
 	FromEnv(fs, "text")
 }
 
@@ -31,7 +31,7 @@ const patchField = "patch"
 // DeclareFile is for phases, whose data is an object and never text.
 func (v *ValueFlags) DeclareFile(fs *pflag.FlagSet) {
 	v.Field = patchField
-	fs.StringVar(&v.File, "file", "", "read the value from this file, byte for byte (- is standard input)")
+	fs.StringVar(&v.File, "file", "", "read the value from this file, or - for standard input")
 }
 
 // source returns the input that holds the value: - or @FILE or --file. It is "" for a literal argument.
@@ -98,5 +98,5 @@ func ReadText(args []string, file string, read func(name string) ([]byte, error)
 
 // CiteFlag is of the writes that store a record.
 func CiteFlag(fs *pflag.FlagSet, cites *[]string) {
-	fs.StringArrayVar(cites, "cite", nil, "what it rests on: a key, a version (facts/a@3), a grant (lease:claims/a#2), a message (msg:17); repeatable")
+	fs.StringArrayVar(cites, "cite", nil, "cite this source, such as facts/a, facts/a@3, lease:claims/a#2 or msg:17; repeatable")
 }

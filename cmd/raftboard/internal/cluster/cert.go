@@ -23,16 +23,21 @@ import (
 )
 
 func (a *app) certCommand() *cobra.Command {
-	return cli.Noun("cert", "Certificates for TLS, where there is no other tool for them", a.certAuthorityCommand(), a.certIssueCommand(), a.certEnsureCommand(), a.certShowCommand())
+	return cli.Noun(cli.Verb{Use: "cert", Short: "Create the TLS certificates of nodes and clients",
+		Long: `These commands work on local files, and need no running node.`,
+		Example: `raftboard cert ca --out certs
+raftboard cert issue --ca certs --out certs --name n1 --host n1,127.0.0.1`},
+		a.certAuthorityCommand(), a.certIssueCommand(), a.certEnsureCommand(), a.certShowCommand())
 }
 
 func (a *app) certAuthorityCommand() *cobra.Command {
 	var out, name string
 	var force bool
-	c := cli.Leaf(cli.Verb{Use: "ca", Short: "Make an authority that issues certificates: ca.crt, and ca.key, which stays secret",
-		Long:     "Whoever has ca.key can make nodes of your cluster. Nodes and clients need ca.crt only.",
-		Examples: [2]string{`raftboard cert ca --out ./certs`, `raftboard cert ca --out ./certs-2 --name 'raftboard 2027'`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "ca", Short: "Create a certificate authority: ca.crt and ca.key",
+		Long: `Keep ca.key secret: whoever has it can add nodes to your cluster. Nodes and clients need only
+ca.crt.`,
+		Example: `raftboard cert ca --out authority`,
+		Args:    cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			authority, err := certs.NewAuthority(name)
 			if err != nil {
@@ -40,9 +45,9 @@ func (a *app) certAuthorityCommand() *cobra.Command {
 			}
 			return a.keepPair(authority.Pair, out, certs.AuthorityName, force)
 		}})
-	c.Flags().StringVar(&out, "out", ".", "directory for the two files")
-	c.Flags().StringVar(&name, "name", "raftboard", "of the authority")
-	c.Flags().BoolVar(&force, "force", false, "replace files that exist")
+	c.Flags().StringVar(&out, "out", ".", "write the two files to this directory")
+	c.Flags().StringVar(&name, "name", "raftboard", "give the authority this name")
+	c.Flags().BoolVar(&force, "force", false, "replace the files if they exist")
 	return c
 }
 
@@ -50,11 +55,11 @@ func (a *app) certIssueCommand() *cobra.Command {
 	var ca, out string
 	var client, force bool
 	r := certs.Request{}
-	c := cli.Leaf(cli.Verb{Use: "issue", Short: "Issue a certificate for a node, or with --client for a client: NAME.crt and NAME.key",
-		Long: "A node's certificate opens every port, and names each host that the node is dialled by (--advertise). One\n" +
-			"for a client opens the client port only. To renew one, issue it again with --force: nodes take it without a restart.",
-		Examples: [2]string{`raftboard cert issue --ca ./certs --out ./certs --name n1 --host n1,127.0.0.1`,
-			`raftboard cert issue --ca ./certs --out ./certs --name worker-1 --client --ttl 24h`},
+	c := cli.Leaf(cli.Verb{Use: "issue", Short: "Issue NAME.crt and NAME.key for a node or a client",
+		Long: `A node's certificate is accepted on every port, and a client's only on the client port. To renew
+one, issue it again with --force. Nodes load it without a restart.`,
+		Example: `raftboard cert ca --out pki
+raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 		Args: cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			r.Nodes = !client
@@ -76,13 +81,13 @@ func (a *app) certIssueCommand() *cobra.Command {
 			}
 			return a.keepPair(pair, out, r.Name, force)
 		}})
-	c.Flags().StringVar(&ca, "ca", ".", "directory with ca.crt and ca.key")
-	c.Flags().StringVar(&out, "out", ".", "directory for the two files")
-	c.Flags().StringVar(&r.Name, "name", "", "of the node or the client")
-	c.Flags().StringSliceVar(&r.Hosts, "host", nil, "names and addresses that the node is dialled by")
-	c.Flags().BoolVar(&client, "client", false, "for a client, good for nothing else")
-	c.Flags().DurationVar(&r.TTL, "ttl", 30*24*time.Hour, "how long it is valid")
-	c.Flags().BoolVar(&force, "force", false, "replace files that exist")
+	c.Flags().StringVar(&ca, "ca", ".", "read ca.crt and ca.key from this directory")
+	c.Flags().StringVar(&out, "out", ".", "write the two files to this directory")
+	c.Flags().StringVar(&r.Name, "name", "", "the name of the node or client; required")
+	c.Flags().StringSliceVar(&r.Hosts, "host", nil, "the names and addresses by which others reach the node")
+	c.Flags().BoolVar(&client, "client", false, "issue a client's certificate (default: a node's)")
+	c.Flags().DurationVar(&r.TTL, "ttl", 30*24*time.Hour, "how long the certificate is valid")
+	c.Flags().BoolVar(&force, "force", false, "replace the files if they exist")
 	return c
 }
 
@@ -102,10 +107,11 @@ func (a *app) keepPair(pair certs.Pair, dir, name string, force bool) error {
 }
 
 func (a *app) certShowCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "show FILE", Short: "Say what the certificates in a file are good for, and until when",
-		Examples: [2]string{`raftboard cert show ./certs/n1.crt`, `raftboard cert show ./certs/n1.crt -o json`},
-		Args:     cobra.ExactArgs(1),
-		Run:      func(_ context.Context, args []string) error { return a.showCertificates(args[0]) }})
+	return cli.Leaf(cli.Verb{Use: "show FILE", Short: "Show what the certificates in a file are for, and when they expire",
+		Example: `raftboard cert ca --out trial
+raftboard cert show trial/ca.crt`,
+		Args: cobra.ExactArgs(1),
+		Run:  func(_ context.Context, args []string) error { return a.showCertificates(args[0]) }})
 }
 
 func (a *app) showCertificates(path string) error {

@@ -18,12 +18,11 @@ import (
 func (a *app) certEnsureCommand() *cobra.Command {
 	var ca, out string
 	r := certs.Request{Name: "node", Nodes: true}
-	c := cli.Leaf(cli.Verb{Use: "ensure", Short: "Create or renew all that nodes need for TLS: node.crt, node.key and ca.crt",
-		Long: "This command is safe to repeat, so a container can run it at every start. It creates the authority in --ca once, and\n" +
-			"copies its ca.crt to --out. It issues node.crt if that is missing, lacks a host, or has less than half of --ttl left.",
-		Examples: [2]string{`raftboard cert ensure --ca ./ca --out ./tls --host n1,n2,n3,localhost`,
-			`raftboard cert ensure --ca ./ca --out ./tls --host n1 --ttl 720h`},
-		Args: cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "ensure", Short: "Create or renew a node's TLS files: node.crt, node.key and ca.crt",
+		Long: `It is safe to repeat, so a container can run it at every start. It creates the authority once. It
+issues node.crt if that is missing, lacks a host, or has less than half of --ttl left.`,
+		Example: `raftboard cert ensure --ca ca --out tls --host n1,n2,n3,localhost`,
+		Args:    cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			if len(r.Hosts) == 0 || r.TTL <= 0 {
 				return exitcode.Usagef("--host n1,127.0.0.1 --ttl 720h", "a certificate needs at least one --host, and a --ttl above zero")
@@ -43,9 +42,9 @@ func (a *app) certEnsureCommand() *cobra.Command {
 			}
 			return a.keepPair(pair, out, r.Name, true)
 		}})
-	c.Flags().StringVar(&ca, "ca", ".", "directory for ca.crt and ca.key, which nodes should not see")
-	c.Flags().StringVar(&out, "out", ".", "directory for the nodes' three files")
-	c.Flags().StringSliceVar(&r.Hosts, "host", nil, "names and addresses by which others reach the nodes")
+	c.Flags().StringVar(&ca, "ca", ".", "keep the authority in this directory, which nodes should not see")
+	c.Flags().StringVar(&out, "out", ".", "write the nodes' three files to this directory")
+	c.Flags().StringSliceVar(&r.Hosts, "host", nil, "the names and addresses by which others reach the nodes")
 	c.Flags().DurationVar(&r.TTL, "ttl", 2*365*24*time.Hour, "how long a new certificate is valid")
 	return c
 }

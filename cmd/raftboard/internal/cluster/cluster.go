@@ -36,10 +36,12 @@ type statusFlags struct {
 
 func (a *app) statusCommand() *cobra.Command {
 	var f statusFlags
-	c := cli.Leaf(cli.Verb{Use: "status", Short: "Who leads, who lags, what is wrong, on one screen",
-		Long:     "--check ends with 0 (healthy), 1 (works, but look), 2 (no writes possible) or 3 (nobody answers), for monitoring.",
-		Examples: [2]string{`raftboard status`, `raftboard status --check --local`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "status", Short: "Show the cluster's health: who leads, who lags, what is wrong",
+		Long: `--check exits with 0 if the cluster is healthy, 1 if it works but needs attention, 2 if it cannot
+write, and 3 if no node answers.`,
+		Example: `raftboard status
+raftboard status --check`,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			for {
 				err := a.status(ctx, f)
@@ -51,9 +53,9 @@ func (a *app) statusCommand() *cobra.Command {
 				}
 			}
 		}})
-	c.Flags().BoolVar(&f.local, "local", false, "only what the first node that answers knows by itself")
-	c.Flags().BoolVar(&f.check, "check", false, "one line and an exit code for monitoring")
-	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "again every second until interrupted")
+	c.Flags().BoolVar(&f.local, "local", false, "report only what the first node that answers knows itself")
+	c.Flags().BoolVar(&f.check, "check", false, "print one line, and give an exit code for monitoring")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "refresh every second until interrupted")
 	return c
 }
 

@@ -14,15 +14,18 @@ import (
 )
 
 func (a *app) nodeCommand() *cobra.Command {
-	return cli.Noun("node", "Nodes of the cluster", a.nodeListCommand(), a.nodeAddCommand(), a.nodeRemoveCommand(),
+	return cli.Noun(cli.Verb{Use: "node", Short: "List, remove and manage the nodes of the cluster",
+		Long:    `A new node joins by itself, with "raftboard serve --join". Changes need the operator role.`,
+		Example: `raftboard node list -o wide`},
+		a.nodeListCommand(), a.nodeAddCommand(), a.nodeRemoveCommand(),
 		a.nodePromoteCommand(),
 		a.nodeDemoteCommand(), a.nodeStepDownCommand(), a.nodeSettingsCommand())
 }
 
 func (a *app) nodeListCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "list", Short: "The nodes and how far they are",
-		Examples: [2]string{`raftboard node list -o wide`, `raftboard node list -o name`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the nodes, with their roles and progress",
+		Example: `raftboard node list`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			s, err := a.remote.AskStatus(ctx, false)
 			if err != nil {
@@ -62,9 +65,9 @@ func (a *app) operate(ctx context.Context, name string, call func(*client.Cluste
 }
 
 func (a *app) nodeAddCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "add NAME", Short: "Re-admit a name that was removed; a new node joins by itself with --join",
-		Examples: [2]string{`raftboard node add node-3`, `raftboard node add node-3 -o json`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "add NAME", Short: "Allow the name of a removed node to join again",
+		Example: `raftboard node add n3`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
 				r, err := c.Add(ctx, args[0])
@@ -75,9 +78,9 @@ func (a *app) nodeAddCommand() *cobra.Command {
 
 func (a *app) nodeRemoveCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
-	c := cli.Leaf(cli.Verb{Use: "remove NODE", Short: "Take a node, by name or id, out of the cluster for good",
-		Examples: [2]string{`raftboard node remove node-3`, `raftboard node remove 0d9f6a1e-… --yes`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "remove NODE", Short: "Remove a node, by name or id, from the cluster for good",
+		Example: `raftboard node remove n3 --dry-run`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if ok, err := a.console.Confirm(yes, "remove node "+args[0]+" from the cluster"); !ok {
 				return err
@@ -92,9 +95,9 @@ func (a *app) nodeRemoveCommand() *cobra.Command {
 }
 
 func (a *app) nodePromoteCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "promote NODE", Short: "Give a node a vote",
-		Examples: [2]string{`raftboard node promote node-4`, `raftboard node promote node-4 -o json`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "promote NODE", Short: "Give a non-voting node a vote",
+		Example: `raftboard node promote n4`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
 				r, err := c.Promote(ctx, args[0])
@@ -104,9 +107,9 @@ func (a *app) nodePromoteCommand() *cobra.Command {
 }
 
 func (a *app) nodeDemoteCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "demote NODE", Short: "Take a node's vote; it goes on getting copies",
-		Examples: [2]string{`raftboard node demote node-4`, `raftboard node demote node-4 -o json`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "demote NODE", Short: "Take a node's vote away; it keeps receiving the log",
+		Example: `raftboard node demote n4`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.operate(ctx, args[0], func(c *client.Cluster) (string, error) {
 				r, err := c.Demote(ctx, args[0])
@@ -117,15 +120,15 @@ func (a *app) nodeDemoteCommand() *cobra.Command {
 
 func (a *app) nodeStepDownCommand() *cobra.Command {
 	var to string
-	c := cli.Leaf(cli.Verb{Use: "step-down", Short: "Hand leadership to another node",
-		Examples: [2]string{`raftboard node step-down`, `raftboard node step-down --to node-2`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "step-down", Short: "Hand the leadership to another node",
+		Example: `raftboard node step-down --to n2`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			return a.operate(ctx, to, func(c *client.Cluster) (string, error) {
 				r, err := c.StepDown(ctx, to)
 				return fmt.Sprintf("%s leads, term %d", r.GetLeader().GetName(), r.GetLeader().GetTerm()), err
 			})
 		}})
-	c.Flags().StringVar(&to, "to", "", "to this node (default: the most up to date one)")
+	c.Flags().StringVar(&to, "to", "", "make this node the leader (default: the most up-to-date one)")
 	return c
 }

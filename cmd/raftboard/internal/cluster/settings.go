@@ -18,12 +18,12 @@ import (
 )
 
 func (a *app) nodeSettingsCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change settings of the cluster",
-		Long: "grace=DURATION is how long after an election no lease ends.\n" +
-			"memory_budget=SIZE is how much memory all boards together may take on a node. With auto it follows the member\n" +
-			"that has least memory.",
-		Examples: [2]string{`raftboard node settings memory_budget=4GiB`, `raftboard node settings grace=10s`},
-		Args:     cobra.ArbitraryArgs,
+	return cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change the settings of the cluster",
+		Long: `  grace=DURATION       how long no lease expires after an election
+  memory_budget=SIZE   how much memory all boards may take on a node; auto follows the smallest node`,
+		Example: `raftboard node settings
+raftboard node settings grace=10s memory_budget=auto`,
+		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			grace, budget, err := parseSettings(args)
 			if err != nil {

@@ -17,17 +17,19 @@ import (
 
 // tokenCommand is for who may come in where a server checks credentials.
 func (a *app) tokenCommand() *cobra.Command {
-	return cli.Noun("token", "Who may come in: create, list, revoke, whoami", a.tokenCreateCommand(), a.tokenListCommand(), a.tokenRevokeCommand(), a.tokenWhoCommand())
+	return cli.Noun(cli.Verb{Use: "token", Short: "Create and revoke the credentials of callers",
+		Example: `raftboard token create worker-1 --role worker
+raftboard token list`},
+		a.tokenCreateCommand(), a.tokenListCommand(), a.tokenRevokeCommand(), a.tokenWhoCommand())
 }
 
 func (a *app) tokenCreateCommand() *cobra.Command {
 	cred, roles, ttl := &boardpb.Credential{}, []string{}, time.Duration(0)
-	c := cli.Leaf(cli.Verb{Use: "create NAME", Short: "Make a token, or let a certificate in (operator)",
-		Long: "The token is shown once: the cluster keeps only the SHA-256 of its secret. NAME is what the caller's work is signed with.\n" +
-			"The first one is made with a node's certificate, which is an operator's: --cert and --key.",
-		Examples: [2]string{`raftboard token create alice --role operator --cert n1.crt --key n1.key --cacert ca.crt`,
-			`raftboard token create worker-7 --boards apollo --keys 'claims/**' --ttl 24h`},
-		Args: cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "create NAME", Short: "Create a token, or admit a client certificate (operators only)",
+		Long: `The token is shown only once. Its holder acts under NAME. To create the first token, call with a
+node's certificate (--cert and --key), which has the operator role.`,
+		Example: `raftboard token create worker-7 --boards default --keys 'claims/**' --ttl 24h`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			cred.Principal, cred.Roles = args[0], nil
 			for _, word := range roles {
@@ -39,11 +41,11 @@ func (a *app) tokenCreateCommand() *cobra.Command {
 			}
 			return a.createToken(ctx, cred, ttl)
 		}})
-	c.Flags().StringSliceVar(&roles, "role", []string{"worker"}, strings.Join(roleWords(), ", "))
-	c.Flags().StringSliceVar(&cred.Boards, "boards", nil, "boards it reaches; none: all")
-	c.Flags().StringSliceVar(&cred.Keys, "keys", nil, "patterns of keys it reaches, and then nothing else on these boards; none: everything")
-	c.Flags().DurationVar(&ttl, "ttl", 0, "how long it holds, not counting time in which the cluster is down; 0: until it is revoked")
-	c.Flags().StringVar(&cred.Certificate, "certificate", "", "instead of a token: a URI or DNS name that a client's certificate is for")
+	c.Flags().StringSliceVar(&roles, "role", []string{"worker"}, "grant these roles: "+strings.Join(roleWords(), ", "))
+	c.Flags().StringSliceVar(&cred.Boards, "boards", nil, "allow access to these boards only (default: all)")
+	c.Flags().StringSliceVar(&cred.Keys, "keys", nil, "allow access to keys of these patterns, and to nothing else (default: everything)")
+	c.Flags().DurationVar(&ttl, "ttl", 0, "expire it after this long, not counting the cluster's downtime (default: never)")
+	c.Flags().StringVar(&cred.Certificate, "certificate", "", "admit client certificates with this URI or DNS name, instead of making a token")
 	return c
 }
 
@@ -71,9 +73,9 @@ func (a *app) createToken(ctx context.Context, cred *boardpb.Credential, ttl tim
 }
 
 func (a *app) tokenListCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "list", Short: "Credentials, who made them, and who revoked them (operator)",
-		Examples: [2]string{`raftboard token list`, `raftboard token list -o json | jq -r '.credentials[] | select(.state == "holds") | .id'`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the credentials, and who created or revoked them (operators only)",
+		Example: `raftboard token list`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			c, err := a.remote.Connect(ctx)
 			if err != nil {
@@ -118,9 +120,10 @@ func credentialState(c *boardpb.Credential, now int64) string {
 }
 
 func (a *app) tokenRevokeCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "revoke ID", Short: "End a credential, on every node at once (operator)",
-		Examples: [2]string{`raftboard token revoke 7k3mq9xa`, `raftboard token list -o name`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "revoke ID", Short: "Revoke a credential on all nodes (operators only)",
+		Example: `ID=$(raftboard token create intern -o 'template={{.id}}')
+raftboard token revoke $ID`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			c, err := a.remote.Connect(ctx)
 			if err != nil {
@@ -134,9 +137,9 @@ func (a *app) tokenRevokeCommand() *cobra.Command {
 }
 
 func (a *app) tokenWhoCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "whoami", Short: "Who the nodes take you for, what you reach, and until when",
-		Examples: [2]string{`raftboard token whoami`, `raftboard token whoami -o json | jq -r .principal`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "whoami", Short: "Show your name, roles and access, as the nodes see them",
+		Example: `raftboard token whoami`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			c, err := a.remote.Connect(ctx)
 			if err != nil {

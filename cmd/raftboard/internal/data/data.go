@@ -55,10 +55,11 @@ func (a *app) setCommand() *cobra.Command {
 	var source, summary string
 	var cites []string
 	c := cli.Leaf(cli.Verb{Use: "set KEY VALUE|-|@FILE", Short: "Store a JSON value under a key",
-		Long: "Without --if-version the key must not exist now. With it, the write happens only if the key is still at\n" +
-			"that version; otherwise nothing is written, the answer says who changed it, and the exit code is 4.",
-		Examples: [2]string{`raftboard set plan/current '{"goal":"ship"}'`,
-			`raftboard set draft @draft.md --text --if-version 5`},
+		Long: `Without --if-version, the key must not exist yet. With it, set writes only if the key still has that
+version. Otherwise it says who changed the key, and exits with 4. "raftboard schema" lists the keys
+that you may write.`,
+		Example: `raftboard set draft '{"title":"Plan"}'
+raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := value.Read(a.console.In, args[1:])
@@ -71,9 +72,9 @@ func (a *app) setCommand() *cobra.Command {
 		}})
 	value.Declare(c.Flags())
 	lease.DeclareClaim(c.Flags())
-	c.Flags().Var(&version, "if-version", "the version you read; '*' overwrites, where the mode allows it")
-	c.Flags().StringVar(&source, "source", "", "where this comes from (URL, tool, key)")
-	c.Flags().StringVar(&summary, "summary", "", "what it says, on one line of at most 200 characters")
+	c.Flags().Var(&version, "if-version", "write only if the key has this version; '*' overwrites any, if the namespace allows it")
+	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
+	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
 	cli.CiteFlag(c.Flags(), &cites)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -85,9 +86,9 @@ func (a *app) appendCommand() *cobra.Command {
 	var source, summary string
 	var unique bool
 	var cites []string
-	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE", Short: "Add an item to an append key; it never conflicts",
-		Examples: [2]string{`raftboard append facts/api '{"port":8970}'`,
-			`echo "two lines" | raftboard append findings/log - --text`},
+	c := cli.Leaf(cli.Verb{Use: "append KEY VALUE|-|@FILE", Short: "Add a value to the list under a key, without conflicts",
+		Example: `raftboard append facts/api '{"port":8970}'
+date | raftboard append findings/log - --text`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := value.Read(a.console.In, args[1:])
@@ -101,9 +102,9 @@ func (a *app) appendCommand() *cobra.Command {
 		}})
 	value.Declare(c.Flags())
 	lease.DeclareClaim(c.Flags())
-	c.Flags().StringVar(&source, "source", "", "where this comes from (URL, tool, key)")
-	c.Flags().StringVar(&summary, "summary", "", "what it says, on one line of at most 200 characters")
-	c.Flags().BoolVar(&unique, "unique", false, "add nothing if an equal item is there, in a namespace that is unique")
+	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
+	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
+	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; needs a unique namespace, such as findings/*")
 	cli.CiteFlag(c.Flags(), &cites)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -113,9 +114,11 @@ func (a *app) deleteCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var version uint64
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key; its versions go on rising",
-		Examples: [2]string{`raftboard delete results/worker-1/old`, `raftboard delete draft --if-version 7`},
-		Args:     cobra.ExactArgs(1),
+	c = cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key",
+		Long: `If the key is written again, its version numbers continue.`,
+		Example: `raftboard set draft 1
+raftboard delete draft --if-version 1`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if c.Flags().Changed("if-version") && version == 0 { // the board would delete any version
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "--if-version is 0, and a delete cannot demand that the key is absent",
@@ -125,7 +128,7 @@ func (a *app) deleteCommand() *cobra.Command {
 				IfVersion: version, Generation: lease.Of(args[0])}}})
 		}})
 	lease.Declare(c.Flags())
-	c.Flags().Uint64Var(&version, "if-version", 0, "the version you read (needed in shared namespaces)")
+	c.Flags().Uint64Var(&version, "if-version", 0, "delete only if the key has this version; required in shared namespaces")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }

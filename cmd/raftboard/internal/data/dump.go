@@ -24,9 +24,10 @@ type dumpFlags struct {
 
 func (a *app) dumpCommand() *cobra.Command {
 	var f dumpFlags
-	c := cli.Leaf(cli.Verb{Use: "dump [PATTERN]", Short: "All keys of the board: entries with values, and leases",
-		Examples: [2]string{`raftboard dump -o jsonl > board.jsonl`, `raftboard dump 'results/**' --markdown`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "dump [PATTERN]", Short: "Print all keys with their values and leases",
+		Example: `raftboard dump -o jsonl > board.jsonl
+raftboard dump 'results/**' --markdown`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if len(args) == 1 {
 				if f.namespace != "" {
@@ -40,10 +41,10 @@ func (a *app) dumpCommand() *cobra.Command {
 			}
 			return a.dump(ctx, b, f)
 		}})
-	c.Flags().StringVar(&f.namespace, "namespace", "", "the same as PATTERN")
-	c.Flags().BoolVar(&f.history, "history", false, "every retained version instead of the newest")
+	c.Flags().StringVar(&f.namespace, "namespace", "", "print only keys that match this pattern, as PATTERN does")
+	c.Flags().BoolVar(&f.history, "history", false, "print every version that is kept, not just the newest")
 	a.g.AtRevFlag(c, &f.atRev)
-	c.Flags().BoolVar(&f.markdown, "markdown", false, "as Markdown, one section a key")
+	c.Flags().BoolVar(&f.markdown, "markdown", false, "print Markdown, with a section for each key")
 	return c
 }
 

@@ -17,11 +17,12 @@ import (
 
 func (a *app) invalidateCommand() *cobra.Command {
 	var reason string
-	c := cli.Leaf(cli.Verb{Use: "invalidate REF", Short: "Mark a version of a key, or a message, as wrong; what rests on it is marked too",
-		Long: "A ref is a key, a version of it, or msg:N. The record stays readable; views hide it, and whatever cites it, directly or\n" +
-			"through others, is shown with the mark. Its author, an orchestrator, a supervisor and an operator may.",
-		Examples: [2]string{`raftboard invalidate facts/api@3 --reason 'measured on the wrong host'`, `raftboard trace facts/api@3`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "invalidate REF", Short: "Mark a record as wrong, and flag everything that rests on it",
+		Long: `REF is a key, KEY@VERSION or msg:N. The record stays readable, but views hide it. You must be its
+author, an orchestrator, a supervisor or an operator.`,
+		Example: `raftboard append facts/port 8970
+raftboard invalidate facts/port@1 --reason 'measured on the wrong host'`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_Invalidate{Invalidate: &boardpb.Invalidate{Ref: args[0], Reason: reason}}})
 			if err != nil {
@@ -34,7 +35,7 @@ func (a *app) invalidateCommand() *cobra.Command {
 			a.console.Suggest("who has read it: raftboard who-read %s", ref)
 			return a.sayFirstReason(ctx, ref, reason)
 		}})
-	c.Flags().StringVar(&reason, "reason", "", "why, for whoever rests on it")
+	c.Flags().StringVar(&reason, "reason", "", "tell those who rely on the record why it is wrong")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }
@@ -62,11 +63,14 @@ func versionRef(key string, version uint64) string {
 
 func (a *app) traceCommand() *cobra.Command {
 	var limit, after uint32
-	c := cli.Leaf(cli.Verb{Use: "trace REF", Short: "Where a record comes from, and what was built on it",
-		Long: "Citations are followed through the versions that the board still keeps. A record that is connected only through a version\n" +
-			"that is gone is not listed. If that may hide an invalidation, reading the record says \"" + jsonform.SourcesUnknown + "\".",
-		Examples: [2]string{`raftboard trace facts/api@3`, `raftboard trace draft -o json | jq '.rows[] | select(.cites_it)'`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "trace REF", Short: "Show what a record cites, and what was built on it",
+		Long: `REF is a key, KEY@VERSION, or another reference that --cite takes. trace follows only versions that
+the board still keeps. If that may hide an invalidation, reading the record says
+"` + jsonform.SourcesUnknown + `".`,
+		Example: `raftboard append facts/port 8970
+raftboard append findings/api up --text --cite facts/port
+raftboard trace facts/port@1`,
+		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			answer, read, err := b.Trace(ctx, args[0], limit, after, a.remote.Reading())
 			if err != nil {
@@ -74,18 +78,19 @@ func (a *app) traceCommand() *cobra.Command {
 			}
 			return a.printTrace(answer, read.Rev)
 		})})
-	c.Flags().Uint32Var(&limit, "limit", 200, "at most this many rows, up to 200")
-	c.Flags().Uint32Var(&after, "after", 0, "continue behind so many rows")
+	c.Flags().Uint32Var(&limit, "limit", 200, "show at most this many rows, up to 200")
+	c.Flags().Uint32Var(&after, "after", 0, "skip this many rows")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }
 
 func (a *app) whoReadCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "who-read REF", Short: "Who was shown what others wrote in a record, the last reader first",
-		Long: "A ref is a key (any version), a version of it, or a lease (what its earlier holders left). The last 32 readers of\n" +
-			"each record are kept. Receipts follow the reads by a second; what was lost of them on the whole board is said.",
-		Examples: [2]string{`raftboard who-read facts/api@3`, `raftboard who-read draft -o json | jq -r '.readers[].principal'`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "who-read REF", Short: "List who has read a record, latest reader first",
+		Long: `REF is a key, KEY@VERSION, or lease:KEY for what earlier holders left. The board keeps the last 32
+readers of each record, and notes a read about a second later.`,
+		Example: `raftboard append facts/port 8970
+raftboard who-read facts/port`,
+		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			answer, read, err := b.WhoRead(ctx, args[0], a.remote.Reading())
 			if err != nil {
@@ -172,10 +177,12 @@ func because(word string, v *boardpb.Invalidation) string {
 }
 
 func (a *app) whyCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "why KEY", Short: "Who holds it, what it waits for, what waits for it, since when, and what ends that",
-		Long:     "KEY is a key, or phase:ID. Each row that hinders somebody has the command that ends it; who may run it, its help says.",
-		Examples: [2]string{`raftboard why claims/build`, `raftboard why phase:research -o json | jq -r '.rows[].command'`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "why KEY", Short: "Explain what holds up an item, and how to get it moving",
+		Long: `KEY is a key or phase:ID. why shows who holds it, what it waits for and who waits for it, with the
+command that ends each wait.`,
+		Example: `raftboard post claims/later 1 --delay 1h
+raftboard why claims/later`,
+		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			answer, read, err := b.Why(ctx, args[0], a.remote.Reading())
 			if err != nil {

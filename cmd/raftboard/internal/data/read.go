@@ -26,11 +26,13 @@ type getFlags struct {
 
 func (a *app) getCommand() *cobra.Command {
 	var f getFlags
-	c := cli.Leaf(cli.Verb{Use: "get KEY[@VERSION]|PATTERN…", Short: "Read the newest version of keys, or the one that is named",
-		Long: "A pattern stands for the keys that match it, and a trailing / for all keys below. Each key or pattern without a value\n" +
-			"gets a line on stderr; the others are still printed, and the exit code is 3.",
-		Examples: [2]string{`raftboard get plan/current --raw | jq .goal`, `raftboard get findings/api@1 -o json`},
-		Args:     cobra.MinimumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "get KEY[@VERSION]|PATTERN…", Short: "Read the values of keys",
+		Long: `A pattern, or a prefix that ends in /, reads all matching keys. If one argument has no value, get
+still prints the others, and exits with 3.`,
+		Example: `raftboard append facts/port 8970
+raftboard get facts/port
+raftboard get facts/port@1 --raw`,
+		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if f.raw && f.meta {
 				return exitcode.Usagef("leave out one of them", "--raw and --meta exclude each other")
@@ -40,9 +42,9 @@ func (a *app) getCommand() *cobra.Command {
 			}
 			return a.get(ctx, args, f)
 		}})
-	c.Flags().BoolVar(&f.raw, "raw", false, "the value alone, byte for byte")
-	c.Flags().BoolVar(&f.meta, "meta", false, "everything but the value")
-	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "go on with every later version until interrupted")
+	c.Flags().BoolVar(&f.raw, "raw", false, "print only the value, byte for byte")
+	c.Flags().BoolVar(&f.meta, "meta", false, "print everything except the value")
+	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep printing new versions until interrupted")
 	a.g.AtRevFlag(c, &f.atRev)
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -141,9 +143,10 @@ func (a *app) historyCommand() *cobra.Command {
 	var limit uint32
 	var since, atRev uint64
 	var diff bool
-	c := cli.Leaf(cli.Verb{Use: "history KEY", Short: "Versions of a key, newest first",
-		Examples: [2]string{`raftboard history draft --limit 5`, `raftboard history draft --diff`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "history KEY", Short: "List the versions of a key, newest first",
+		Example: `raftboard append facts/port 8970
+raftboard history facts/port --limit 5`,
+		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			if diff {
 				limit, since = 2, 0
@@ -158,10 +161,10 @@ func (a *app) historyCommand() *cobra.Command {
 			defer a.console.SayRev(rev)
 			return a.printHistory(answer, rev, since)
 		})})
-	c.Flags().Uint32Var(&limit, "limit", 50, "at most this many versions")
-	c.Flags().Uint64Var(&since, "since", 0, "only versions written after this rev")
+	c.Flags().Uint32Var(&limit, "limit", 50, "list at most this many versions")
+	c.Flags().Uint64Var(&since, "since", 0, "list only versions written after this rev")
 	a.g.AtRevFlag(c, &atRev)
-	c.Flags().BoolVar(&diff, "diff", false, "what the newest version changed, line by line")
+	c.Flags().BoolVar(&diff, "diff", false, "show what the newest version changed, line by line")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }
@@ -220,10 +223,11 @@ type listFlags struct {
 
 func (a *app) listCommand() *cobra.Command {
 	var f listFlags
-	c := cli.Leaf(cli.Verb{Use: "list [PATTERN…]", Short: "Keys without values; a listing reserves nothing",
-		Long:     "* matches within one segment, a trailing / or ** as the last segment everything below. Without a pattern: everything.",
-		Examples: [2]string{`raftboard list 'claims/*'`, `raftboard list 'results/**' --author worker-1 --sort rev`},
-		Args:     cobra.ArbitraryArgs,
+	c := cli.Leaf(cli.Verb{Use: "list [PATTERN…]", Short: "List keys without their values",
+		Long: `In a pattern, * matches within one segment, and a final ** or / matches everything below.`,
+		Example: `raftboard list
+raftboard list 'results/**' --sort bytes --limit 10`,
+		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			patterns := cli.AsPatterns(args)
 			if len(args) == 0 {
@@ -231,10 +235,10 @@ func (a *app) listCommand() *cobra.Command {
 			}
 			return a.remote.WithinKeys(ctx, "list", args, a.list(ctx, patterns, f))
 		}})
-	c.Flags().Uint32Var(&f.limit, "limit", 200, "at most this many keys")
-	c.Flags().StringVar(&f.author, "author", "", "only keys whose newest version is from this author")
-	c.Flags().StringVar(&f.sort, "sort", "key", "key, rev (newest first), bytes (largest first)")
-	c.Flags().StringVar(&f.after, "after", "", "continue behind this key, in the order of --sort")
+	c.Flags().Uint32Var(&f.limit, "limit", 200, "list at most this many keys")
+	c.Flags().StringVar(&f.author, "author", "", "list only keys whose newest version has this author")
+	c.Flags().StringVar(&f.sort, "sort", "key", "sort the keys by key, rev (newest first) or bytes (largest first)")
+	c.Flags().StringVar(&f.after, "after", "", "continue the listing after this key")
 	a.g.AtRevFlag(c, &f.atRev)
 	c.ValidArgsFunction = a.completer.Keys
 	return c

@@ -15,11 +15,12 @@ import (
 
 func (a *app) diffCommand() *cobra.Command {
 	q := &wirepb.DiffQuery{}
-	c := cli.Leaf(cli.Verb{Use: "diff [PATTERN]", Short: "Keys that came, went or changed between two revs",
-		Long: "Without --to-rev it compares with what is there now. What is no longer kept is refused as compacted, with the\n" +
-			"oldest rev that works. The table shows the start of each value, and -o json all of it.",
-		Examples: [2]string{`raftboard diff --from-rev 40`, `raftboard diff 'results/**' --from-rev 40 --to-rev 90 -o json`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "diff [PATTERN]", Short: "Show which keys changed between two revs",
+		Long: `A rev is the number of a commit on the board. If the board no longer keeps one, diff names the
+oldest that works. -o json prints whole values.`,
+		Example: `raftboard append facts/port 8970
+raftboard diff 'facts/*' --from-rev 0`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			q.Pattern = cli.AsPattern(cli.First(args))
 			if q.Limit == 0 {
@@ -27,10 +28,10 @@ func (a *app) diffCommand() *cobra.Command {
 			}
 			return a.diff(ctx, q)
 		}})
-	c.Flags().Uint64Var(&q.FromRev, "from-rev", 0, "the earlier rev; 0 is before the first commit")
-	c.Flags().Uint64Var(&q.ToRev, "to-rev", 0, "the later rev; 0 is now")
-	c.Flags().Uint32Var(&q.Limit, "limit", 200, "at most this many keys")
-	c.Flags().StringVar(&q.After, "after", "", "continue behind this key; give --to-rev then")
+	c.Flags().Uint64Var(&q.FromRev, "from-rev", 0, "compare from this rev (default: the empty board)")
+	c.Flags().Uint64Var(&q.ToRev, "to-rev", 0, "compare up to this rev (default: now)")
+	c.Flags().Uint32Var(&q.Limit, "limit", 200, "show at most this many keys")
+	c.Flags().StringVar(&q.After, "after", "", "continue after this key; give --to-rev with it")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }

@@ -17,26 +17,36 @@ import (
 )
 
 func (a *app) txnCommand() *cobra.Command {
-	c := cli.Leaf(cli.Verb{Use: "txn FILE|-", Short: "Several operations on one board, all or nothing, from a JSON document",
-		Long: "The document is {\"guards\":[…],\"ops\":[…]}. A guard is one of\n" +
-			"  {\"version\":{\"key\":K,\"version\":N}} {\"lease\":{\"key\":K,\"generation\":G}} {\"exists\":K} {\"absent\":K}\n" +
-			"and an operation one of\n" +
-			"  set, append       key, value, if_version N|\"*\", generation, source, summary, for_claim {key, generation}, cites\n" +
-			"  delete            key, if_version, generation\n" +
-			"  claim             key, ttl_ms, takeover\n" +
-			"  release           key, generation\n" +
-			"  complete          key, generation, result, results_key, cites\n" +
-			"  fail              key, generation, reason, retry_after_ms\n" +
-			"  phase_write       phase, patch, version_read, generation, delete_keys, replace, complete\n" +
-			"  post              content, to, desk, label, cites\n" +
-			"  file_create, file_append   path, text, fence {key, generation}, as the following\n" +
-			"  file_str_replace  path, old_str, new_str\n" +
-			"  file_insert       path, insert_line, insert_text\n" +
-			"  file_delete       path\n" +
-			"  file_rename       path, new_path\n" +
-			"Unknown members are refused.",
-		Examples: [2]string{`raftboard txn change.json`,
-			`echo '{"guards":[{"absent":"draft"}],"ops":[{"set":{"key":"draft","value":1}}]}' | raftboard txn -`},
+	c := cli.Leaf(cli.Verb{Use: "txn FILE|-", Short: "Apply several writes at once, all or nothing",
+		Long: `The input is JSON: {"guards":[…],"ops":[…]}. If a guard or an operation fails, nothing is written. A
+guard is one of:
+  {"version":{"key":K,"version":N}}    {"exists":K}
+  {"lease":{"key":K,"generation":G}}   {"absent":K}
+
+An operation is {NAME:{FIELDS}}:
+  set, append       key, value, if_version N|"*", generation, source, summary, cites,
+                    for_claim {key, generation}
+  delete            key, if_version, generation
+  claim             key, ttl_ms, takeover, max_attempts
+  release           key, generation
+  complete          key, generation, result, results_key, cites
+  fail              key, generation, reason, retry_after_ms
+  phase_write       phase, patch, version_read, generation, delete_keys, replace, complete
+  post              content, to, desk, label, cites (a transcript message; set posts an item)
+  file_create       path, text
+  file_append       path, text
+  file_str_replace  path, old_str, new_str
+  file_insert       path, insert_line, insert_text
+  file_delete       path
+  file_rename       path, new_path
+
+A file operation also takes fence {key, generation}, a lease that you must still hold.
+
+The example records a decision and queues a review, but only if nobody has changed the draft.`,
+		Example: `raftboard set draft '"use Raft"'
+echo '{"guards": [{"version": {"key": "draft", "version": 1}}],
+  "ops": [{"append": {"key": "decisions", "value": "draft accepted", "cites": ["draft@1"]}},
+          {"set": {"key": "claims/review-draft", "value": {"version": 1}}}]}' | raftboard txn -`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := a.console.In.Text(args[0])

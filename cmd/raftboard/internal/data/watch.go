@@ -39,11 +39,10 @@ type watchFlags struct {
 
 func (a *app) watchCommand() *cobra.Command {
 	var f watchFlags
-	c := cli.Leaf(cli.Verb{Use: "watch [PATTERN…]", Short: "Tail the feed: every change, in order, without gaps, across failovers",
-		Long: "--exec runs CMD by sh -c once for each event, with the event as JSON on its standard input.\n" +
-			"The table leaves out read receipts; --kinds read shows who read whose writes.",
-		Examples: [2]string{`raftboard watch 'claims/*' --from 18390`,
-			`raftboard watch --kinds complete,fail --exec 'jq -r .key'`},
+	c := cli.Leaf(cli.Verb{Use: "watch [PATTERN…]", Short: "Print every change as it happens, in order and without gaps",
+		Long: `watch continues across failovers. Its table leaves out reads unless you give --kinds read.`,
+		Example: `raftboard watch 'claims/*' --from 1 --no-follow
+raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 		Args: cobra.ArbitraryArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			patterns := cli.AsPatterns(args)
@@ -80,14 +79,14 @@ func (a *app) watchCommand() *cobra.Command {
 			}
 			return a.remote.WithinKeys(ctx, "watch", args, err)
 		})})
-	c.Flags().StringVar(&f.from, "from", "now", "REV, now, or snapshot (what is there, then what changes)")
-	c.Flags().StringSliceVar(&f.kinds, "kinds", nil, "only these kinds: set,claim,complete,…")
-	c.Flags().Uint64Var(&f.count, "count", 0, "end after this many")
-	c.Flags().BoolVar(&f.noFollow, "no-follow", false, "print what has happened since --from and exit; stderr names the next --from")
-	c.Flags().StringVar(&f.exec, "exec", "", "run this for each event")
-	c.Flags().StringVar(&f.to, "to", "", "only events addressed to this role or principal")
+	c.Flags().StringVar(&f.from, "from", "now", "start at this rev, at now, or with snapshot at the current state")
+	c.Flags().StringSliceVar(&f.kinds, "kinds", nil, "print only these kinds of events, such as set,claim,complete")
+	c.Flags().Uint64Var(&f.count, "count", 0, "exit after this many events")
+	c.Flags().BoolVar(&f.noFollow, "no-follow", false, "print the events since --from, name the next --from on stderr, and exit")
+	c.Flags().StringVar(&f.exec, "exec", "", "run this shell command for each event, with the event as JSON on stdin")
+	c.Flags().StringVar(&f.to, "to", "", "print only events addressed to this role or name")
 	a.g.ExecutionFlag(c)
-	c.Flags().BoolVar(&f.values, "values", false, "with the value each event speaks of")
+	c.Flags().BoolVar(&f.values, "values", false, "include the value that each event is about")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }

@@ -2,131 +2,178 @@ package manual
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/userfile"
 )
 
-// Help writes the manual of a command: under 40 lines, so that it fits a screen.
+const (
+	helpWidth  = 100 // columns
+	flagColumn = 30  // where the text of a flag starts, at the latest
+)
+
+const exitCodes = `  0    The command succeeded.
+  1    It failed for a reason that no other code covers.
+  2    The command line is wrong.
+  3    The key, board or other record was not found.
+  4    The board is not as you assumed: the key changed, is held or done, or your lease ended.
+  5    No node or no leader answered in time. A write may still have happened.
+  6    Your credential is missing, or does not allow this.
+  7    The input is malformed, too large, or not allowed under that key.
+  8    A limit was reached, such as the board's size or a rate.
+  124  A wait ran out, or there was nothing to claim.
+  130  The command was interrupted.
+`
+
+// Help prints the help page of a command.
 func Help(cmd *cobra.Command, _ []string) {
 	if !cmd.HasParent() {
-		cmd.Print(RootHelp(cmd))
+		rootHelp(cmd)
 		return
 	}
 	usage := cmd.UseLine()
-	if cmd.HasAvailableSubCommands() && cmd.Example == "" {
+	if cli.OnlyGroups(cmd) {
 		usage = cmd.CommandPath() + " COMMAND [ARGUMENTS] [FLAGS]"
 	}
 	cmd.Printf("%s\n\nUsage:\n  %s\n", cmd.Short, usage)
 	if cmd.Long != "" {
-		cmd.Printf("\n%s\n", strings.TrimSpace(cmd.Long))
+		cmd.Printf("\n%s\n", fill(cmd.Long, helpWidth))
 	}
-	if cmd.HasAvailableSubCommands() {
-		cmd.Print("\nCommands:\n")
-		for _, c := range cmd.Commands() {
-			if !c.Hidden {
-				cmd.Printf("  %-12s %s\n", c.Name(), c.Short)
-			}
-		}
+	if below := cli.Subcommands(cmd); len(below) > 0 {
+		listCommands(cmd, "Commands", below)
 	}
-	if cmd.Example != "" {
-		cmd.Printf("\nExamples:\n%s\n", cmd.Example)
-	}
-	if flags := cmd.NonInheritedFlags(); flags.HasAvailableFlags() {
-		cmd.Printf("\nFlags:\n%s", cli.Usages(flags))
-	}
-	cmd.Print("\nGlobal flags (raftboard --help): --endpoints -b --loop --as -o --no-headers -q -v --timeout " +
-		"--color --consistency --at-least\n")
+	cmd.Printf("\nExamples:\n%s\n", indent(cmd.Example, "  "))
+	listFlags(cmd, "Flags", cmd.NonInheritedFlags())
+	cmd.Print("\n\"raftboard --help\" lists the global flags, such as -b, -o, --as and --loop, and the exit codes.\n")
 }
 
-// RootHelp is the first screen.
-func RootHelp(root *cobra.Command) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\nUsage:\n  raftboard COMMAND [ARGUMENTS] [FLAGS]     raftboard COMMAND --help\n\n", root.Short)
-	for _, group := range root.Groups() {
-		var list []string
-		for _, c := range root.Commands() {
-			if c.Hidden || c.GroupID != group.ID {
-				continue
-			}
-			name := c.Name()
-			if c.HasAvailableSubCommands() && c.Example != "" { // it also runs by itself
-				name += " [" + cli.Names(c) + "]"
-			} else if c.HasAvailableSubCommands() {
-				name += " " + strings.ReplaceAll(cli.Names(c), ", ", "|")
-			}
-			list = append(list, name)
-		}
-		fmt.Fprintf(&b, "  %-8s %s\n", group.ID, wrap(list, 110, "           "))
+func rootHelp(root *cobra.Command) {
+	root.Printf("%s\n\nUsage:\n  raftboard COMMAND [ARGUMENTS] [FLAGS]\n  raftboard COMMAND --help\n\n%s\n", root.Short, fill(root.Long, helpWidth))
+	root.Printf("\nTo try it, run \"raftboard dev\", and paste this into a second terminal:\n%s\n", indent(root.Example, "  "))
+	for _, s := range sections(root) {
+		listCommands(root, s.title, s.commands)
 	}
-	b.WriteString("\nExamples:\n  raftboard dev\n  raftboard append facts/hello '\"world\"'\n")
-	b.WriteString("\nGlobal flags:\n" + cli.Usages(root.PersistentFlags()))
-	b.WriteString("Flags come before variables (RAFTBOARD_ENDPOINTS, _BOARD, _LOOP, _AS, _OUTPUT, _TIMEOUT, _CACERT), those before defaults.\n" +
-		"Exit codes: 0 ok, 1 other, 2 usage, 3 not found, 4 not as you assumed, 5 unavailable, 6 forbidden,\n" +
-		"  7 can't be accepted as written, 8 limit, 124 wait timed out, 130 interrupted.\n")
-	return b.String()
+	listFlags(root, "Global flags", root.PersistentFlags())
+	root.Print("A flag wins over its variable.\n\nExit codes:\n" + exitCodes)
 }
 
-// wrap joins words with two blanks into lines of at most width.
-func wrap(words []string, width int, indent string) string {
-	var b strings.Builder
-	line := 0
-	for i, word := range words {
-		if i > 0 && line+len(word)+2 > width {
-			b.WriteString("\n" + indent)
-			line = 0
-		} else if i > 0 {
-			b.WriteString("  ")
-			line += 2
-		}
-		b.WriteString(word)
-		line += len(word)
-	}
-	return b.String()
+// section is the commands for one thing that a user wants to do.
+type section struct {
+	title    string
+	commands []*cobra.Command
 }
 
-// UsageHint leads to the command that was meant, or shows how this one is called.
-func UsageHint(cmd *cobra.Command, args []string) string {
-	if !cmd.HasSubCommands() {
-		// bash turns KEY {"a":1,"b":2} into KEY a:1 b:2.
-		if given := cmd.Flags().Args(); len(given) > 2 && strings.Contains(given[1], ":") && strings.Contains(given[2], ":") {
-			return userfile.QuotesHint
+// sections sorts the top-level commands, with the everyday ones first.
+func sections(root *cobra.Command) (all []section) {
+	for _, s := range [][2]string{
+		{"Try it out", "dev demo"},
+		{"Run a work queue", "post work results claims why unpark reopen purge"},
+		{"Read and write keys", "get set append list delete txn watch history diff dump"},
+		{"Connect an agent", "mcp agent-prompt view tool"},
+		{"Hold a lease from a script", "run claim complete fail release heartbeat loop"},
+		{"Coordinate a team of agents", "transcript files phase wait member execution"},
+		{"Check where a finding came from", "trace invalidate who-read"},
+		{"Manage boards", "board schema stats"},
+		{"Operate a cluster", "status serve node token cert snapshot recover log bench"},
+		{"Set up this tool", "version completion"},
+	} {
+		one := section{title: s[0]}
+		for name := range strings.FieldsSeq(s[1]) {
+			i := slices.IndexFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == name })
+			one.commands = append(one.commands, root.Commands()[i])
 		}
-		return cmd.UseLine() + "   (--help says more)"
+		all = append(all, one)
 	}
-	for distance := 1; distance <= 2; distance++ { // the nearest first
-		cmd.SuggestionsMinimumDistance = distance
-		for _, arg := range args {
-			if near := cmd.SuggestionsFor(arg); len(near) > 0 {
-				return cmd.CommandPath() + " " + slices.Min(near) + "?"
-			}
-		}
-	}
-	for _, group := range cmd.Commands() {
-		for _, c := range group.Commands() {
-			if slices.Contains(args, c.Name()) {
-				return c.CommandPath() + "?"
-			}
-		}
-	}
-	return cmd.CommandPath() + " --help"
+	return all
 }
 
-// FlagError leads to the flag that was meant.
-func FlagError(cmd *cobra.Command, err error) error {
-	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
-	if typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { // --from for --from-rev, --cites for --cite
-			if strings.Contains(f.Name, typed) || strings.HasPrefix(typed, f.Name) {
-				hint = "--" + f.Name + "?   " + cmd.CommandPath() + " --help"
-			}
-		})
+func listCommands(out *cobra.Command, title string, commands []*cobra.Command) {
+	out.Printf("\n%s:\n", title)
+	for _, c := range commands {
+		out.Printf("  %-12s %s\n", c.Name(), c.Short)
 	}
-	return exitcode.Usagef(hint, "%v", err)
 }
+
+func listFlags(out *cobra.Command, title string, fs *pflag.FlagSet) {
+	flags, column := describeFlags(fs), 0
+	if len(flags) == 0 {
+		return
+	}
+	for _, f := range flags {
+		if n := len(f.usage) + 4; n <= flagColumn {
+			column = max(column, n)
+		}
+	}
+	out.Printf("\n%s:\n", title)
+	for _, f := range flags {
+		text := indent(fill(f.text, helpWidth-column), strings.Repeat(" ", column))
+		if len(f.usage)+4 > column {
+			out.Printf("  %s\n%s\n", f.usage, text)
+		} else {
+			out.Printf("  %s%s\n", f.usage, text[len(f.usage)+2:])
+		}
+	}
+}
+
+// flagHelp is a flag as help and the reference show it.
+type flagHelp struct {
+	usage string // such as "-j, --jobs int"
+	text  string // with its default and its variable
+}
+
+func describeFlags(fs *pflag.FlagSet) (all []flagHelp) {
+	fs.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden || f.Name == "help" {
+			return
+		}
+		value, text := pflag.UnquoteUsage(f)
+		value = strings.NewReplacer("stringArray", "string", "uint32", "int", "uint", "int", "number", "int").Replace(value)
+		usage := strings.TrimSpace("--" + f.Name + " " + value)
+		if f.Shorthand != "" {
+			usage = "-" + f.Shorthand + ", " + usage
+		}
+		if !slices.Contains([]string{"", "[]", "false", "0", "0s"}, f.DefValue) {
+			text += fmt.Sprintf(" (default %s)", strings.Replace(strings.Trim(f.DefValue, "[]"), "h0m0s", "h", 1))
+		}
+		if variable := cli.VariableOf(f); variable != "" {
+			text += " [$" + variable + "]"
+		}
+		all = append(all, flagHelp{usage, text})
+	})
+	return all
+}
+
+// word is a constant: what stays on one line. A quoted command counts as one word, so that it can be copied.
+var word = regexp.MustCompile(`(?:"raftboard [^"]*"|\S)+`)
+
+// fill wraps the paragraphs of a text. Empty and indented lines stay as they are.
+func fill(text string, width int) string {
+	var lines, paragraph []string
+	flush := func() {
+		for i, w := range word.FindAllString(strings.Join(paragraph, " "), -1) {
+			if last := len(lines) - 1; i > 0 && len(lines[last])+1+len(w) <= width {
+				lines[last] += " " + w
+			} else {
+				lines = append(lines, w)
+			}
+		}
+		paragraph = nil
+	}
+	for line := range strings.SplitSeq(text, "\n") {
+		if line == "" || line[0] == ' ' {
+			flush()
+			lines = append(lines, line)
+		} else {
+			paragraph = append(paragraph, line)
+		}
+	}
+	flush()
+	return strings.Join(lines, "\n")
+}
+
+func indent(text, by string) string { return by + strings.ReplaceAll(text, "\n", "\n"+by) }

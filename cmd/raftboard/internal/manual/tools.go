@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -31,9 +29,9 @@ func VersionLine(version string) string {
 }
 
 func (a *app) versionCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "version", Short: "Version of this binary",
-		Examples: [2]string{`raftboard version`, `raftboard version -o json`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "version", Short: "Print the version of this binary",
+		Example: `raftboard version`,
+		Args:    cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			o := render.Obj("version", a.version, "go", runtime.Version(), "os", runtime.GOOS, "arch", runtime.GOARCH)
 			return a.console.Out.Print(render.View{Object: o, Names: []string{a.version}, Text: VersionLine(a.version)})
@@ -42,10 +40,9 @@ func (a *app) versionCommand() *cobra.Command {
 
 func (a *app) completionCommand() *cobra.Command {
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "completion bash|zsh|fish|powershell", Short: "Print the completion script of a shell",
-		Examples: [2]string{`source <(raftboard completion bash)`,
-			`raftboard completion fish > ~/.config/fish/completions/raftboard.fish`},
-		Args: cobra.ExactArgs(1),
+	c = cli.Leaf(cli.Verb{Use: "completion bash|zsh|fish|powershell", Short: "Print the completion script for a shell",
+		Example: `source <(raftboard completion bash)`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
 			root := c.Root()
 			switch args[0] {
@@ -68,64 +65,12 @@ func (a *app) completionCommand() *cobra.Command {
 func (a *app) docsCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "docs", Short: "Write the reference of all commands as Markdown",
-		Examples: [2]string{`raftboard docs > cmd/raftboard/REFERENCE.md`, `raftboard docs | less`},
-		Args:     cobra.NoArgs,
+		Example: `raftboard docs > REFERENCE.md`,
+		Args:    cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			_, err := fmt.Fprint(a.console.Stdout, Reference(c.Root()))
 			return err
 		}})
 	c.Hidden = true
 	return c
-}
-
-// Reference is every command in the order of the tree.
-func Reference(root *cobra.Command) string {
-	var b strings.Builder
-	b.WriteString("# raftboard: commands\n\nWritten by `raftboard docs`; do not edit.\n\n## Global flags\n\n")
-	b.WriteString(flagList(root.PersistentFlags()))
-	var walk func(*cobra.Command)
-	walk = func(cmd *cobra.Command) {
-		for _, c := range cmd.Commands() {
-			if c.Hidden {
-				continue
-			}
-			if c.HasAvailableSubCommands() && c.Example == "" { // it only groups others
-				walk(c)
-				continue
-			}
-			fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n    %s\n", c.CommandPath(), c.Short, strings.TrimSuffix(c.UseLine(), " [flags]"))
-			if c.Long != "" {
-				fmt.Fprintf(&b, "\n%s\n", c.Long)
-			}
-			fmt.Fprintf(&b, "\nExamples:\n\n%s\n", "  "+strings.ReplaceAll(c.Example, "\n", "\n  "))
-			if flags := c.NonInheritedFlags(); flags.HasAvailableFlags() {
-				b.WriteString("\n" + flagList(flags))
-			}
-			walk(c)
-		}
-	}
-	walk(root)
-	return b.String()
-}
-
-func flagList(fs *pflag.FlagSet) string {
-	var b strings.Builder
-	fs.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden || f.Name == "help" {
-			return
-		}
-		fmt.Fprintf(&b, "- `--%s`", f.Name)
-		if f.Shorthand != "" {
-			fmt.Fprintf(&b, ", `-%s`", f.Shorthand)
-		}
-		fmt.Fprintf(&b, " (%s", f.Value.Type())
-		if f.DefValue != "" && f.DefValue != "[]" && f.DefValue != "false" && f.DefValue != "0" {
-			fmt.Fprintf(&b, ", default `%s`", strings.Trim(f.DefValue, "[]"))
-		}
-		if v := cli.VariableOf(f); v != "" {
-			fmt.Fprintf(&b, ", variable `%s`", v)
-		}
-		fmt.Fprintf(&b, "): %s\n", f.Usage)
-	})
-	return b.String()
 }

@@ -26,11 +26,11 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 	var to string
 	// The value of --to is optional, so the - of "--to -" arrives as an argument.
 	toStdout := func(args []string) bool { return to == jsonform.AuditFile && slices.Contains(args, userfile.Standard) }
-	c := cli.Leaf(cli.Verb{Use: "audit [PHASE]", Short: "What was done to phases, or tried to: one record for every command, refused ones too",
-		Long: "Reads by others have a record for each second and node, with their count. Refusals of one principal above ten a second are\n" +
-			"summed up. The newest are kept, as many as the board's setting max_audit says. With --to they are written as JSON\n" +
-			"lines, to " + jsonform.AuditFile + " if no name is given; a name follows =.",
-		Examples: [2]string{`raftboard phase audit research`, `raftboard phase audit --to=audit.jsonl`},
+	c := cli.Leaf(cli.Verb{Use: "audit [PHASE]", Short: "List every operation on phases, including refused ones",
+		Long: `Reads are summed up for each second and node, and so are a caller's refusals above ten a second. The
+board keeps the newest max_audit records.`,
+		Example: `raftboard phase audit
+raftboard phase audit --to=audit.jsonl`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if toStdout(args) {
 				args = args[1:]
@@ -65,8 +65,8 @@ func (a *app) phaseAuditCommand() *cobra.Command {
 			view.SetList(jsonform.Audit(oldest, records), "records")
 			return a.console.Out.Print(view)
 		}})
-	c.Flags().Uint64Var(&after, "after", 0, "only records behind this number")
-	c.Flags().StringVar(&to, "to", "", "write them to this file; - is standard output")
+	c.Flags().Uint64Var(&after, "after", 0, "list only the records after this number")
+	c.Flags().StringVar(&to, "to", "", "write JSON Lines to a file, given as --to=FILE; --to alone writes "+jsonform.AuditFile)
 	c.Flags().Lookup("to").NoOptDefVal = jsonform.AuditFile
 	return c
 }
@@ -139,10 +139,10 @@ func (a *app) phaseExportCommand() *cobra.Command {
 	var to string
 	var atRev uint64
 	var definitions bool
-	c := cli.Leaf(cli.Verb{Use: "export", Short: "The phases of a board with the data you may read, and their conflicts, as one document",
-		Long:     "The audit is a file of its own: raftboard phase audit --to.",
-		Examples: [2]string{`raftboard phase export`, `raftboard phase export --to blackboard.json --as supervisor`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "export", Short: "Print all phases, their data and their conflicts as one document",
+		Long:    `It holds only the data that you may read, and no audit records.`,
+		Example: `raftboard phase export --definitions -o yaml`,
+		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			a.console.ClaimStdout(to)
 			var document jsonform.Object
@@ -174,8 +174,8 @@ func (a *app) phaseExportCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(render.View{Object: render.Obj("file", to, "rev", rev), Names: []string{to}, Text: fmt.Sprintf("saved %s  rev %d", to, rev)})
 		})})
-	c.Flags().StringVar(&to, "to", "", "write it to this file instead of standard output")
-	c.Flags().BoolVar(&definitions, "definitions", false, "only what phase define @FILE reads; as YAML with -o yaml")
+	c.Flags().StringVar(&to, "to", "", "write to this file (default: standard output)")
+	c.Flags().BoolVar(&definitions, "definitions", false, "print only the definitions, which phase define @FILE reads")
 	a.g.AtRevFlag(c, &atRev)
 	return c
 }

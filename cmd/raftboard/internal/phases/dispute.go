@@ -20,10 +20,12 @@ import (
 func (a *app) phaseDetectCommand() *cobra.Command {
 	var read uint64
 	var keys []string
-	c := cli.Leaf(cli.Verb{Use: "detect PHASE", Short: "What a write that was made from a version would meet",
-		Long:     "It is advice: the write looks again. It suggests write, merge, or escalate.",
-		Examples: [2]string{`raftboard phase detect research --read 3`, `raftboard phase detect research --read 3 --keys summary,sources -o json`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "detect PHASE", Short: "Check whether a write would conflict",
+		Long: `It suggests write, merge or escalate. The write itself checks again.`,
+		Example: `raftboard phase define outline
+raftboard phase write outline '{"summary":"ok"}' --read 0
+raftboard phase detect outline --read 0 --keys summary`,
+		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			d, at, err := b.DetectConflict(ctx, args[0], read, keys, a.remote.Reading())
 			if err != nil {
@@ -45,8 +47,8 @@ func (a *app) phaseDetectCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(render.View{Text: text, Names: []string{d.GetSuggested()}, Object: render.From(jsonform.Detected(at.Rev, args[0], d))})
 		})})
-	c.Flags().Uint64Var(&read, "read", 0, "the version you read")
-	c.Flags().StringSliceVar(&keys, "keys", nil, "the keys you would change (default: any)")
+	c.Flags().Uint64Var(&read, "read", 0, "the version that you read")
+	c.Flags().StringSliceVar(&keys, "keys", nil, "the keys that you would change (default: all)")
 	return c
 }
 
@@ -56,12 +58,15 @@ func (a *app) phaseResolveCommand() *cobra.Command {
 	var strategy string
 	var c *cobra.Command
 	op := &boardpb.PhaseResolve{}
-	c = cli.Leaf(cli.Verb{Use: "resolve PHASE [LOCAL]", Short: "Say what becomes of data that met a conflict",
-		Long: "LOCAL is what you have, a JSON object; - is standard input, @FILE a file. --strategy merge lays it over the current data if no\n" +
-			"key is in both, local puts it in its place, remote keeps and shows what is there, escalate leaves it to a supervisor:\n" +
-			"until it is decided only a supervisor changes the keys that overlap. --seen is the version that the conflict named.",
-		Examples: [2]string{`raftboard phase resolve research '{"summary":"mine"}' --read 3 --seen 4 --strategy escalate`,
-			`raftboard phase resolve research @mine.json --read 3 --seen 4 --strategy local`},
+	c = cli.Leaf(cli.Verb{Use: "resolve PHASE [LOCAL]", Short: "Resolve a conflict that your write met",
+		Long: `LOCAL is your data: a JSON object, @FILE, or - for standard input. The strategies are:
+  merge      add your data, if no key overlaps
+  local      replace the current data with yours
+  remote     keep the current data, and print it
+  escalate   ask a supervisor, who alone can change the overlapping keys until then`,
+		Example: `raftboard phase define scope
+raftboard phase write scope '{"summary":"ok"}' --read 0
+raftboard phase resolve scope '{"summary":"no"}' --read 0 --seen 1 --strategy local`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			local, err := []byte("{}"), error(nil)
@@ -90,17 +95,17 @@ func (a *app) phaseResolveCommand() *cobra.Command {
 	value.DeclareFile(c.Flags())
 	c.Flags().Uint64Var(&read, "read", 0, "the version that LOCAL was made from")
 	c.Flags().Uint64Var(&op.VersionSeen, "seen", 0, "the version that the conflict named")
-	c.Flags().Uint64Var(&op.Generation, "gen", 0, "generation of your lock")
-	c.Flags().StringVar(&strategy, "strategy", "", "merge, local, remote or escalate")
+	c.Flags().Uint64Var(&op.Generation, "gen", 0, "the generation of your lock, if you hold it")
+	c.Flags().StringVar(&strategy, "strategy", "", "resolve it by merge, local, remote or escalate; required")
 	return c
 }
 
 func (a *app) phaseConflictsCommand() *cobra.Command {
 	q := &wirepb.ConflictsQuery{}
 	var atRev uint64
-	c := cli.Leaf(cli.Verb{Use: "conflicts [PHASE]", Short: "Conflicts that wait for a supervisor",
-		Examples: [2]string{`raftboard phase conflicts`, `raftboard phase conflicts research --decided -o json`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "conflicts [PHASE]", Short: "List the conflicts that wait for a supervisor",
+		Example: `raftboard phase conflicts`,
+		Args:    cobra.MaximumNArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			q.Phase = cli.First(args)
 			view := render.View{Table: &render.Table{Empty: "no conflict waits for a supervisor",
@@ -126,19 +131,22 @@ func (a *app) phaseConflictsCommand() *cobra.Command {
 			return a.console.Out.Print(view)
 		})})
 	a.g.AtRevFlag(c, &atRev)
-	c.Flags().BoolVar(&q.Decided, "decided", false, "the decided ones too")
-	c.Flags().StringVar(&q.After, "after", "", "continue behind this conflict")
-	c.Flags().Uint32Var(&q.Limit, "limit", 50, "at most this many, at most 200")
+	c.Flags().BoolVar(&q.Decided, "decided", false, "also list the decided conflicts")
+	c.Flags().StringVar(&q.After, "after", "", "continue the listing after this conflict")
+	c.Flags().Uint32Var(&q.Limit, "limit", 50, "list at most this many conflicts, up to 200")
 	return c
 }
 
 func (a *app) phaseSettleCommand() *cobra.Command {
 	var value cli.ValueFlags
 	op := &boardpb.PhaseSettle{}
-	c := cli.Leaf(cli.Verb{Use: "settle CONFLICT [DATA]", Short: "Decide a conflict of a phase (supervisor)",
-		Long:     "DATA, a JSON object, is laid over the phase's data; --keep leaves it as it is.",
-		Examples: [2]string{`raftboard phase settle c-14 '{"summary":"both"}'`, `raftboard phase settle c-14 --keep`},
-		Args:     cobra.RangeArgs(1, 2),
+	c := cli.Leaf(cli.Verb{Use: "settle CONFLICT [DATA]", Short: "Decide an escalated conflict (supervisors only)",
+		Long: `DATA is a JSON object whose keys replace those of the phase.`,
+		Example: `raftboard phase define budget
+raftboard phase write budget '{"summary":"ok"}' --read 0
+raftboard phase resolve budget '{"summary":"no"}' --read 0 --seen 1 --strategy escalate
+raftboard phase settle "$(raftboard phase conflicts budget -o name)" --keep`,
+		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			given := len(args) == 2 || value.File != ""
 			if op.KeepCurrent == given {
@@ -154,7 +162,7 @@ func (a *app) phaseSettleCommand() *cobra.Command {
 			op.Conflict = args[0]
 			return a.phase(ctx, "settled "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseSettle{PhaseSettle: op}})
 		}})
-	c.Flags().BoolVar(&op.KeepCurrent, "keep", false, "leave the data as it is")
+	c.Flags().BoolVar(&op.KeepCurrent, "keep", false, "keep the phase's data as it is")
 	value.DeclareFile(c.Flags())
 	return c
 }

@@ -13,17 +13,20 @@ import (
 )
 
 func (a *app) executionCommand() *cobra.Command {
-	return cli.Noun("execution", "Executions of a team's work on one board", a.executionBeginCommand(), a.executionListCommand())
+	return cli.Noun(cli.Verb{Use: "execution", Short: "Tell apart the runs of a team that reuses a board",
+		Long: `An execution is one run. Every write records the current execution, and --execution narrows a read
+to one.`,
+		Example: `raftboard execution begin monday
+raftboard list --execution monday`},
+		a.executionBeginCommand(), a.executionListCommand())
 }
 
 func (a *app) executionBeginCommand() *cobra.Command {
 	op := &boardpb.ExecutionBegin{}
-	c := cli.Leaf(cli.Verb{Use: "begin ID", Short: "Begin an execution: what is written from now on stores its id (orchestrator)",
-		Long: "Keys stay. Phases go on, or with --fresh-phases start anew: pending, without data and owner, their locks ended. What each\n" +
-			"execution wrote is read with --execution ID of get, history, list, dump, watch and phase list, its phases of then too.\n" +
-			"A read that needs history which the board no longer keeps is refused as compacted.",
-		Examples: [2]string{`raftboard execution begin 2026-12-01 --fresh-phases`, `raftboard execution begin retry-2`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "begin ID", Short: "Begin a new execution (orchestrators only)",
+		Long:    `Keys stay as they are.`,
+		Example: `raftboard execution begin tuesday --fresh-phases`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op.Id = args[0]
 			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_ExecutionBegin{ExecutionBegin: op}})
@@ -32,14 +35,14 @@ func (a *app) executionBeginCommand() *cobra.Command {
 			}
 			return a.console.PrintResult(r, "execution "+args[0]+" runs  rev "+cli.Num(r.GetRev()))
 		}})
-	c.Flags().BoolVar(&op.FreshPhases, "fresh-phases", false, "phases start anew")
+	c.Flags().BoolVar(&op.FreshPhases, "fresh-phases", false, "reset every phase to pending, without data, owner or lock (default: phases continue)")
 	return c
 }
 
 func (a *app) executionListCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "list", Short: "List the executions that were begun, the newest last",
-		Examples: [2]string{`raftboard execution list`, `raftboard list --execution "$(raftboard execution list -o name | tail -1)"`},
-		Args:     cobra.NoArgs,
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the executions, newest last",
+		Example: `raftboard execution list`,
+		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			rows, at, err := b.Executions(ctx, a.remote.Reading())
 			if err != nil {

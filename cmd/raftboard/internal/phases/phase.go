@@ -34,7 +34,12 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 
 // phaseCommand groups the verbs of phases.
 func (a *app) phaseCommand() *cobra.Command {
-	return cli.Noun("phase", "Phases of a long piece of work: a lock, a version and what they depend on",
+	return cli.Noun(cli.Verb{Use: "phase", Short: "Split a long job into stages, each with a lock and its own data",
+		Long: `A phase's data is a JSON object. Writes to different top-level keys merge. A phase can start once
+the phases that it needs are completed.`,
+		Example: `raftboard phase define research
+raftboard phase write research '{"summary":"ok"}' --read 0 --complete
+raftboard phase read research`},
 		a.phaseDefineCommand(), a.phaseListCommand(), a.phaseReadCommand(), a.phaseLockCommand(),
 		a.phaseRenewCommand(), a.phaseUnlockCommand(), a.phaseWriteCommand(), a.phaseCompleteCommand(), a.phaseReopenCommand(),
 		a.phaseDetectCommand(), a.phaseResolveCommand(), a.phaseConflictsCommand(), a.phaseSettleCommand(),
@@ -45,12 +50,13 @@ func (a *app) phaseDefineCommand() *cobra.Command {
 	var needs, expect []string
 	var name string
 	var strict bool
-	c := cli.Leaf(cli.Verb{Use: "define PHASE|@FILE", Short: "Make a phase, or change what is expected of it (orchestrator)",
-		Long: "@FILE defines all phases of a JSON or YAML document, and @- reads it from standard input. Other phases stay.\n" +
-			`  {"phases": {"research": {"name": "Find sources", "dependencies": [], "expected_data": {"sources": {"type": "array"}}}}}` + "\n" +
-			"raftboard phase export --definitions writes such a document.",
-		Examples: [2]string{`raftboard phase define research --expect sources:array,summary:string`,
-			`raftboard phase define analysis --needs research`},
+	c := cli.Leaf(cli.Verb{Use: "define PHASE|@FILE", Short: "Create a phase, or change its definition (orchestrators only)",
+		Long: `@FILE defines all phases of a JSON or YAML document, such as "raftboard phase export --definitions"
+writes, and @- reads standard input. Other phases stay. The form is:
+  {"phases": {"research": {"name": "Find sources", "dependencies": [],
+                           "expected_data": {"sources": {"type": "array"}}}}}`,
+		Example: `raftboard phase define survey --expect sources:array,summary:string
+raftboard phase define analysis --needs survey`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if file, isFile := strings.CutPrefix(args[0], "@"); isFile {
@@ -73,10 +79,10 @@ func (a *app) phaseDefineCommand() *cobra.Command {
 			op := &boardpb.PhaseDefine{Phases: []*boardpb.PhaseSpec{p}}
 			return a.phase(ctx, "defined "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseDefine{PhaseDefine: op}})
 		}})
-	c.Flags().StringVar(&name, "name", "", "a label")
-	c.Flags().StringSliceVar(&needs, "needs", nil, "phases that must be completed before")
-	c.Flags().StringSliceVar(&expect, "expect", nil, "KEY:TYPE that its data must have to be completed")
-	c.Flags().BoolVar(&strict, "strict", false, "no other keys than the expected ones")
+	c.Flags().StringVar(&name, "name", "", "show the phase under this label")
+	c.Flags().StringSliceVar(&needs, "needs", nil, "the phases that must be completed before this one")
+	c.Flags().StringSliceVar(&expect, "expect", nil, "the KEY:TYPE pairs that the data must have on completion")
+	c.Flags().BoolVar(&strict, "strict", false, "allow only the keys of --expect")
 	return c
 }
 
@@ -115,15 +121,18 @@ func (a *app) phaseInLoop(ctx context.Context, did string, cmd *boardpb.Command)
 
 func (a *app) phaseLockCommand() *cobra.Command {
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "lock PHASE", Short: "Take the lock of a phase, and become its owner",
-		Long:     "Held by another, or waiting for other phases: exit 4. The lock belongs to --loop.",
-		Examples: [2]string{`raftboard phase lock research --loop $LOOP`, `raftboard phase lock research --loop $LOOP --ttl 10m`},
-		Args:     cobra.ExactArgs(1),
+	c = cli.Leaf(cli.Verb{Use: "lock PHASE", Short: "Lock a phase and become its owner",
+		Long: `The lock is a lease of --loop. If someone else holds it, or the phase waits for others, the exit
+code is 4.`,
+		Example: `raftboard phase define design
+LOOP=$(raftboard loop open -o name)
+raftboard phase lock design --loop $LOOP`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.PhaseLock{Phase: args[0], DurationMs: cli.GivenMs(c.Flags(), "ttl")}
 			return a.phaseInLoop(ctx, "locked "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseLock{PhaseLock: op}})
 		}})
-	c.Flags().Duration("ttl", 0, "duration of the lock (default: 30m)")
+	c.Flags().Duration("ttl", 0, "how long the lock lasts unless it is renewed (default: 30m)")
 	return c
 }
 
@@ -131,27 +140,33 @@ func (a *app) phaseRenewCommand() *cobra.Command {
 	var gen uint64
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "renew PHASE", Short: "Renew the lock of a phase",
-		Examples: [2]string{`raftboard phase renew research --loop $LOOP --gen 1`, `raftboard phase renew research --loop $LOOP --gen 1 --ttl 1h`},
-		Args:     cobra.ExactArgs(1),
+		Example: `raftboard phase define build
+LOOP=$(raftboard loop open -o name)
+raftboard phase lock build --loop $LOOP
+raftboard phase renew build --loop $LOOP --ttl 1h`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.PhaseRenew{Phase: args[0], Generation: gen, DurationMs: cli.GivenMs(c.Flags(), "ttl")}
 			return a.phaseInLoop(ctx, "renewed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseRenew{PhaseRenew: op}})
 		}})
-	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock (default: that of --loop)")
-	c.Flags().Duration("ttl", 0, "renew for this long (default: the lock's own duration)")
+	c.Flags().Uint64Var(&gen, "gen", 0, "the generation of your lock (default: the one that --loop holds)")
+	c.Flags().Duration("ttl", 0, "renew the lock for this long (default: its own duration)")
 	return c
 }
 
 func (a *app) phaseUnlockCommand() *cobra.Command {
 	var gen uint64
-	c := cli.Leaf(cli.Verb{Use: "unlock PHASE", Short: "Give the lock of a phase back",
-		Examples: [2]string{`raftboard phase unlock research --loop $LOOP --gen 1`, `raftboard phase unlock research --gen 1 -o json`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "unlock PHASE", Short: "Release the lock of a phase",
+		Example: `raftboard phase define review
+LOOP=$(raftboard loop open -o name)
+raftboard phase lock review --loop $LOOP
+raftboard phase unlock review --loop $LOOP`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.PhaseUnlock{Phase: args[0], Generation: gen}
 			return a.phaseInLoop(ctx, "unlocked "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseUnlock{PhaseUnlock: op}})
 		}})
-	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock (default: that of --loop)")
+	c.Flags().Uint64Var(&gen, "gen", 0, "the generation of your lock (default: the one that --loop holds)")
 	return c
 }
 
@@ -162,10 +177,11 @@ func (a *app) phaseWriteCommand() *cobra.Command {
 	op := &boardpb.PhaseWrite{}
 	var read uint64
 	c = cli.Leaf(cli.Verb{Use: "write PHASE PATCH", Short: "Change top-level keys of a phase's data",
-		Long: "PATCH is a JSON object, - for standard input, or @FILE. What others wrote since --read to other keys stays; if they\n" +
-			"changed a key of the patch, nothing is written: exit 4. Without --gen the lock is taken for this one write.",
-		Examples: [2]string{`raftboard phase write research '{"summary":"s"}' --read 0`,
-			`raftboard phase write research @data.json --read 4 --complete`},
+		Long: `PATCH is a JSON object, @FILE, or - for standard input. If others changed one of its keys since
+version --read, nothing is written, and the exit code is 4. Without --gen, the command takes the
+lock for this one write.`,
+		Example: `raftboard phase define notes
+raftboard phase write notes '{"summary":"ok"}' --read 0`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			if len(args) == 1 && value.File == "" && len(op.DeleteKeys) > 0 {
@@ -185,12 +201,12 @@ func (a *app) phaseWriteCommand() *cobra.Command {
 			return a.phase(ctx, "wrote "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseWrite{PhaseWrite: op}})
 		}})
 	value.DeclareFile(c.Flags())
-	c.Flags().Uint64Var(&read, "read", 0, "the version you read; 0 is a phase without data")
-	c.Flags().Uint64Var(&op.Generation, "gen", 0, "generation of your lock")
-	c.Flags().BoolVar(&op.Replace, "replace", false, "the patch is all the data there is")
+	c.Flags().Uint64Var(&read, "read", 0, "the version that you read, or 0 for a phase without data")
+	c.Flags().Uint64Var(&op.Generation, "gen", 0, "the generation of your lock, if you hold it")
+	c.Flags().BoolVar(&op.Replace, "replace", false, "replace all the data with PATCH")
 	c.Flags().BoolVar(&op.Complete, "complete", false, "complete the phase in the same commit")
-	c.Flags().StringSliceVar(&op.DeleteKeys, "delete", nil, "keys to delete")
-	c.Flags().StringSliceVar(&inputs, "input", nil, "PHASE@VERSION that you read since")
+	c.Flags().StringSliceVar(&op.DeleteKeys, "delete", nil, "delete these top-level keys")
+	c.Flags().StringSliceVar(&inputs, "input", nil, "record that you built on this PHASE@VERSION of another phase")
 	return c
 }
 
@@ -209,9 +225,11 @@ func phaseInputs(texts []string) (inputs []*boardpb.PhaseInput, err error) {
 func (a *app) phaseCompleteCommand() *cobra.Command {
 	var gen uint64
 	var inputs []string
-	c := cli.Leaf(cli.Verb{Use: "complete PHASE", Short: "Complete a phase (its owner)",
-		Examples: [2]string{`raftboard phase complete research`, `raftboard phase complete analysis --gen 1 --loop $LOOP --input research@3`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "complete PHASE", Short: "Mark a phase that you own as completed",
+		Example: `raftboard phase define draft
+raftboard phase write draft '{"summary":"ok"}' --read 0
+raftboard phase complete draft`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			list, err := phaseInputs(inputs)
 			if err != nil {
@@ -220,16 +238,18 @@ func (a *app) phaseCompleteCommand() *cobra.Command {
 			op := &boardpb.PhaseComplete{Phase: args[0], Generation: gen, Inputs: list}
 			return a.phase(ctx, "completed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseComplete{PhaseComplete: op}})
 		}})
-	c.Flags().Uint64Var(&gen, "gen", 0, "generation of your lock")
-	c.Flags().StringSliceVar(&inputs, "input", nil, "PHASE@VERSION that you read since")
+	c.Flags().Uint64Var(&gen, "gen", 0, "the generation of your lock, if you hold it")
+	c.Flags().StringSliceVar(&inputs, "input", nil, "record that you built on this PHASE@VERSION of another phase")
 	return c
 }
 
 func (a *app) phaseReopenCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "reopen PHASE", Short: "Take a completed phase up again (supervisor, or its owner)",
-		Long:     "What was built from it is stale until it is built from the newer version.",
-		Examples: [2]string{`raftboard phase reopen research`, `raftboard phase reopen research --as supervisor`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "reopen PHASE", Short: "Reopen a completed phase (its owner or a supervisor)",
+		Long: `Phases that were built from it become stale until they are rebuilt from the new version.`,
+		Example: `raftboard phase define audit
+raftboard phase write audit '{"summary":"ok"}' --read 0 --complete
+raftboard phase reopen audit`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			op := &boardpb.PhaseReopen{Phase: args[0]}
 			return a.phase(ctx, "reopened "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseReopen{PhaseReopen: op}})
@@ -241,9 +261,12 @@ func (a *app) phaseReadCommand() *cobra.Command {
 	var atRev uint64
 	var raw bool
 	c := cli.Leaf(cli.Verb{Use: "read PHASE", Short: "Show a phase and its data",
-		Long:     "Before it is completed only its owner, who holds its lock, orchestrators and supervisors see the data; others: exit 4.",
-		Examples: [2]string{`raftboard phase read research --at-rev 41 -o json`, `raftboard phase read research --wait 30s --raw | jq .summary`},
-		Args:     cobra.ExactArgs(1),
+		Long: `Until the phase is completed, only its owner, the holder of its lock, orchestrators and supervisors
+see the data. For others the exit code is 4.`,
+		Example: `raftboard phase define intake
+raftboard phase write intake '{"summary":"ok"}' --read 0 --complete
+raftboard phase read intake --raw`,
+		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
 			got, read, err := b.Phase(ctx, args[0], wait, a.remote.ReadingAt(atRev))
 			if err != nil {
@@ -266,17 +289,17 @@ func (a *app) phaseReadCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(render.View{Object: o, Names: args, Text: text})
 		})})
-	c.Flags().DurationVar(&wait, "wait", 0, "wait so long for its completion; at most 60s")
-	c.Flags().BoolVar(&raw, "raw", false, "the data alone, byte for byte")
+	c.Flags().DurationVar(&wait, "wait", 0, "wait this long, at most 60s, for the phase to be completed")
+	c.Flags().BoolVar(&raw, "raw", false, "print only the data, byte for byte")
 	a.g.AtRevFlag(c, &atRev)
 	return c
 }
 
 func (a *app) phaseListCommand() *cobra.Command {
 	var atRev uint64
-	c := cli.Leaf(cli.Verb{Use: "list", Short: "List the phases of a board",
-		Examples: [2]string{`raftboard phase list`, `raftboard phase list --at-rev 41 -o json`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "list", Short: "List the phases of the board",
+		Example: `raftboard phase list`,
+		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			view := render.View{Table: &render.Table{Empty: "no phases",
 				Columns: render.Cols("PHASE", "STATUS", "VERSION", "OWNER", "LOCKED BY", "NEEDS", "NOTE")}}

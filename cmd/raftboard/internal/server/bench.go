@@ -21,13 +21,12 @@ import (
 func (a *app) benchCommand() *cobra.Command {
 	o := bench.Options{}
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "bench", Short: "Measure a cluster under load: operations a second, latencies, CPU time",
-		Long: "Callers do one operation after the other over shared connections, on a board that is deleted afterwards. Without\n" +
-			"--endpoints or RAFTBOARD_ENDPOINTS it starts three nodes on this machine, with their data on a disk, and removes\n" +
-			"them. A workload with refusals has no figures, and the exit status is 1. CPU is that of all nodes, and of this\n" +
-			"process, for one operation; of nodes that it did not start it is not known.",
-		Examples: [2]string{`raftboard bench --workload set,get --callers 1,64,256`, `raftboard bench --workload hold --loops 10000 --leases 5 --duration 1m`},
-		Args:     cobra.NoArgs,
+	c = cli.Leaf(cli.Verb{Use: "bench", Short: "Measure throughput, latency and CPU time under load",
+		Long: `Without --endpoints or RAFTBOARD_ENDPOINTS, bench starts three temporary nodes; only then can it
+report their CPU time. It works on a board that it deletes afterwards. If any operation is refused,
+the workload gets no figures, and bench exits with 1.`,
+		Example: `raftboard bench --workload set,get --callers 1,64,256`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if c.Flags().Changed("endpoints") {
 				o.Endpoints = a.g.Endpoints
@@ -39,21 +38,21 @@ func (a *app) benchCommand() *cobra.Command {
 			return a.bench(ctx, o)
 		}})
 	f := c.Flags()
-	f.StringSliceVar(&o.Workloads, "workload", []string{"set"}, strings.Join(bench.Workloads(), ", ")+"; several run in turn")
-	f.IntSliceVar(&o.Callers, "callers", []int{16}, "each has one operation on its way; several numbers run in turn")
-	f.IntVar(&o.Connections, "connections", 8, "that the callers share")
-	f.IntVar(&o.Watchers, "watchers", 100, "of the workload watch, which has one writer")
-	f.IntVar(&o.Stalled, "stalled", 0, "of the watchers, that never read")
-	f.IntVar(&o.Loops, "loops", 1000, "of the workload hold, which times a keepalive while clients keep them alive; an expired lease is an error")
-	f.IntVar(&o.Leases, "leases", 5, "that each of these loops holds, for 30 s from a renewal: measure for longer")
-	f.IntVar(&o.Rate, "rate", 0, "operations a second of all callers, at most (default: as fast as they are answered; hold: 5)")
-	f.IntVar(&o.Size, "size", 256, "bytes of a value")
-	f.DurationVar(&o.Duration, "duration", 10*time.Second, "how long is measured")
-	f.DurationVar(&o.Warmup, "warmup", 5*time.Second, "before that")
-	f.StringVar(&o.Dir, "dir", "", "where the nodes that it starts keep their data (default: for temporary files, if that is a disk)")
-	f.StringVar(&o.ProfileDir, "profile-dir", "", "write CPU profiles of the leader, the followers and this client here, for each workload")
-	f.BoolVar(&o.Encrypt, "tls", false, "let the nodes that it starts speak TLS")
-	f.StringArrayVar(&o.NodeFlags, "node-flag", nil, "a flag of serve for the nodes that it starts, as --node-flag=--log-level=warn")
+	f.StringSliceVar(&o.Workloads, "workload", []string{"set"}, "run these workloads in turn: "+strings.Join(bench.Workloads(), ", "))
+	f.IntSliceVar(&o.Callers, "callers", []int{16}, "run this many concurrent callers; several numbers run in turn")
+	f.IntVar(&o.Connections, "connections", 8, "share this many connections among the callers")
+	f.IntVar(&o.Watchers, "watchers", 100, "in the watch workload, run this many watchers of one writer")
+	f.IntVar(&o.Stalled, "stalled", 0, "in the watch workload, let this many watchers never read")
+	f.IntVar(&o.Loops, "loops", 1000, "in the hold workload, keep this many loops alive")
+	f.IntVar(&o.Leases, "leases", 5, "in the hold workload, give each loop this many 30s leases; measure for longer than that")
+	f.IntVar(&o.Rate, "rate", 0, "send at most this many operations a second in total (default: no limit, or 5 in hold)")
+	f.IntVar(&o.Size, "size", 256, "write values of this many bytes")
+	f.DurationVar(&o.Duration, "duration", 10*time.Second, "measure each workload for this long")
+	f.DurationVar(&o.Warmup, "warmup", 5*time.Second, "run each workload for this long before measuring")
+	f.StringVar(&o.Dir, "dir", "", "keep the temporary nodes' data here (default: the temporary directory, if it is on a disk)")
+	f.StringVar(&o.ProfileDir, "profile-dir", "", "write CPU profiles of the nodes and the client to this directory")
+	f.BoolVar(&o.Encrypt, "tls", false, "make the temporary nodes use TLS")
+	f.StringArrayVar(&o.NodeFlags, "node-flag", nil, "pass this flag to the temporary nodes, as in --node-flag=--log-level=warn; repeatable")
 	return c
 }
 

@@ -21,23 +21,24 @@ import (
 func (a *app) demoCommand() *cobra.Command {
 	o := demo.Options{}
 	var interactive bool
-	c := cli.Leaf(cli.Verb{Use: "demo", Short: "Three nodes and some workers share real work while things break; then count",
-		Long: "Kills the leader and restarts it, kills a worker, pauses another past its lease. Counts from the workers' own logs\n" +
-			"and the feed. Exit 0 only if nothing was lost or done twice, a late write was refused, and the totals match.",
-		Examples: [2]string{`raftboard demo`, `raftboard demo --dir "$(go env GOROOT)/src/net" -o json`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "demo", Short: "Watch a local cluster finish a job while nodes and workers fail",
+		Long: `The demo kills the leader, kills a worker, and pauses another past its lease. It exits with 0 only
+if nothing was lost or done twice, a late write was refused, and the totals match.`,
+		Example: `raftboard demo
+raftboard demo --ui`,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			return a.demo(ctx, o, interactive)
 		}})
-	c.Flags().StringVar(&o.Dir, "dir", "", "work on the files below this directory (default: an embedded collection of short texts)")
-	c.Flags().IntVar(&o.Workers, "workers", 4, "worker processes")
-	c.Flags().IntVar(&o.Nodes, "nodes", 3, "node processes: 3 or 5")
-	c.Flags().BoolVar(&o.TLS, "tls", false, "encrypt everything, with certificates made for the run")
-	c.Flags().StringVar(&o.Auth, "auth", transport.AuthOff, "token: each worker brings one, which takes --tls; off: they state their names")
-	c.Flags().BoolVar(&o.Keep, "keep", false, "keep data directories and logs, and say where")
-	c.Flags().BoolVar(&interactive, "interactive", false, "you break things: k, r, w, q")
-	c.Flags().BoolVar(&o.UI, "ui", false, "watch failovers in the dashboard, at a slow pace and until Ctrl-C; nothing is counted")
-	c.Flags().StringVar(&o.Inject, "inject", "", "break a promise on purpose: double or loss; the demo must fail")
+	c.Flags().StringVar(&o.Dir, "dir", "", "work on the files below this directory (default: built-in short texts)")
+	c.Flags().IntVar(&o.Workers, "workers", 4, "start this many worker processes")
+	c.Flags().IntVar(&o.Nodes, "nodes", 3, "start this many nodes, 3 or 5")
+	c.Flags().BoolVar(&o.TLS, "tls", false, "encrypt all traffic, with certificates made for the run")
+	c.Flags().StringVar(&o.Auth, "auth", transport.AuthOff, "how workers prove who they are: off, or token, which needs --tls")
+	c.Flags().BoolVar(&o.Keep, "keep", false, "keep the data directories and logs, and print where they are")
+	c.Flags().BoolVar(&interactive, "interactive", false, "cause the faults yourself: k kills the leader, r restarts it, w adds a worker, q quits")
+	c.Flags().BoolVar(&o.UI, "ui", false, "show slow failovers in the dashboard until Ctrl-C, and check nothing")
+	c.Flags().StringVar(&o.Inject, "inject", "", "plant a bug, double or loss, to see that the demo catches it")
 	return c
 }
 
@@ -180,8 +181,7 @@ func (a *app) demoNodeCommand() *cobra.Command {
 func (a *app) demoWorkerCommand() *cobra.Command {
 	o := demo.WorkerOptions{}
 	c := cli.Leaf(cli.Verb{Use: "demo-worker", Short: "A worker of the demo; it ends when its standard input closes",
-		Examples: [2]string{`raftboard demo-worker --as worker-1 --dir ./texts --acks worker-1.acks`, `raftboard demo`},
-		Args:     cobra.NoArgs,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			o.Endpoints, o.Name, o.TokenFile = a.g.Endpoints, a.g.As, a.g.TokenFile
 			var err error

@@ -21,21 +21,23 @@ func (a *app) devCommand() *cobra.Command {
 	cfg.AdminAddr, cfg.RaftAddr = "", "127.0.0.1:0"
 	var level string
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "dev", Short: "Run one node for trying things out: no auth, loopback, data deleted on exit",
-		Examples: [2]string{`raftboard dev`, `raftboard dev --data-dir ./board --grpc-addr 127.0.0.1:9970`},
-		Args:     cobra.NoArgs,
+	c = cli.Leaf(cli.Verb{Use: "dev", Short: "Run one local node for trying things out",
+		Long: `It listens on loopback, asks for no credentials, and runs until Ctrl-C. Other commands find it
+without flags.`,
+		Example: `raftboard dev --data-dir ./board`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if cfg.HTTPAddr == "" && !c.Flags().Changed("http-addr") {
 				cfg.HTTPAddr = a.devHTTPAddr(cfg)
 			}
 			return a.dev(ctx, cfg, level)
 		}})
-	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients connect")
-	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
-	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data there")
-	c.Flags().StringVar(&level, "log-level", "error", "trace, debug, info, warn, error")
+	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients on this address")
+	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "serve /livez, /readyz, /metrics and /debug/pprof on this address (default: off)")
+	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data in this directory (default: delete it on exit)")
+	c.Flags().StringVar(&level, "log-level", "error", "log from this level up: trace, debug, info, warn or error")
 	c.Flags().BoolVar(&cfg.RolesByName, "roles", false, rolesUsage)
-	declareHTTP(c.Flags(), &cfg, "by default "+defaultHTTPAddr+", or a free port with another --grpc-addr")
+	declareHTTP(c.Flags(), &cfg, defaultHTTPAddr+", or a free port if --grpc-addr is changed")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
 	declareMemory(c.Flags(), &cfg)
 	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level", "memory")
@@ -87,7 +89,7 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 	})
 }
 
-const rolesUsage = "a name such as supervisor-2 has that role, and everybody else is a worker"
+const rolesUsage = "take roles from names such as supervisor-2, and make all others workers (default: everybody has every role)"
 
 const defaultHTTPAddr = "127.0.0.1:8972"
 

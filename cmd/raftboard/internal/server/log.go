@@ -12,17 +12,18 @@ import (
 )
 
 func (a *app) logCommand() *cobra.Command {
-	return cli.Noun("log", "The Raft log of a node that is stopped", a.logConvertCommand())
+	return cli.Noun(cli.Verb{Use: "log", Short: "Convert the Raft log of a stopped node",
+		Example: `raftboard log convert --to wal --data-dir /var/lib/raftboard`},
+		a.logConvertCommand())
 }
 
 func (a *app) logConvertCommand() *cobra.Command {
 	var to, dir string
-	c := cli.Leaf(cli.Verb{Use: "convert", Short: "Let a stopped node keep its log in another kind of store",
-		Long: "The log is copied and read back before the data directory says that the copy counts. When it is\n" +
-			"interrupted, the node starts with the log that it had or with the copy, and either is whole: run it again.",
-		Examples: [2]string{`raftboard log convert --to wal --data-dir /var/lib/raftboard`,
-			`raftboard log convert --to boltdb --data-dir ./data`},
-		Args: cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "convert", Short: "Move a stopped node's log to another kind of store",
+		Long: `The node switches to the copy only after it has been read back. After an interruption the log is
+intact: run the command again.`,
+		Example: `raftboard log convert --to wal --data-dir /var/lib/raftboard`,
+		Args:    cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			if to != node.BoltLog && to != node.WALLog {
 				return exitcode.Usagef("--to "+node.WALLog, "--to %q is neither %s nor %s", to, node.BoltLog, node.WALLog)
@@ -36,8 +37,8 @@ func (a *app) logConvertCommand() *cobra.Command {
 			}
 			return nil
 		}})
-	c.Flags().StringVar(&to, "to", "", "boltdb or wal")
-	c.Flags().StringVar(&dir, "data-dir", "/var/lib/raftboard", "of the node")
+	c.Flags().StringVar(&to, "to", "", "the store to convert to, boltdb or wal; required")
+	c.Flags().StringVar(&dir, "data-dir", "/var/lib/raftboard", "the data directory of the stopped node")
 	cli.FromEnv(c.Flags(), "data-dir")
 	return c
 }

@@ -37,7 +37,7 @@ func (m *mebibytes) Set(text string) error {
 }
 
 func declareMemory(fs *pflag.FlagSet, cfg *transport.Config) {
-	fs.Var((*units.Bytes)(&cfg.Memory), "memory", "what this node may use, as in 8GiB; 0: the machine's memory, or its cgroup's limit")
+	fs.Var((*units.Bytes)(&cfg.Memory), "memory", "the memory that this node may use, such as 8GiB (default: the machine's, or its cgroup's limit)")
 }
 
 // fitToMemory finds out how much memory the node has, unless --memory says so, and makes the garbage collector

@@ -28,13 +28,13 @@ type recoverFlags struct {
 
 func (a *app) recoverCommand() *cobra.Command {
 	var f recoverFlags
-	c := cli.Leaf(cli.Verb{Use: "recover", Short: "Found a new cluster on a stopped node's data, after the majority is lost for good",
-		Long: "Without --yes it shows what this node has. Of several survivors, choose the one with the highest term, and then the highest\n" +
-			"index. Recover only that one. Writes that never reached it are lost.\n" +
-			"Boards and tokens stay. Loops end, held items become free, and every board gets a new incarnation. The old data is kept\n" +
-			"in the data directory. Other nodes join with empty directories. All steps are in docs/lost-majority.md.",
-		Examples: [2]string{`raftboard recover --dry-run`, `raftboard recover --data-dir /var/lib/raftboard --yes`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "recover", Short: "Rebuild a cluster from one stopped node after losing the majority",
+		Long: `Run it with --dry-run on each survivor. Recover only the one with the highest term, and then the
+highest index. Writes that never reached it are lost. Boards and tokens stay, loops end, and held
+items become free. The old data is kept in the data directory. Other nodes then join with empty
+directories. docs/lost-majority.md has all steps.`,
+		Example: `raftboard recover --data-dir /var/lib/raftboard --dry-run`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			survivor, err := node.OpenSurvivor(f.dir)
 			if err != nil {
@@ -42,8 +42,8 @@ func (a *app) recoverCommand() *cobra.Command {
 			}
 			return errors.Join(a.recoverFrom(ctx, survivor, f), survivor.Close())
 		}})
-	c.Flags().StringVar(&f.dir, "data-dir", "/var/lib/raftboard", "of the node")
-	c.Flags().BoolVar(&f.force, "force", false, "go on although a majority of the members' addresses answer")
+	c.Flags().StringVar(&f.dir, "data-dir", "/var/lib/raftboard", "the data directory of the stopped node")
+	c.Flags().BoolVar(&f.force, "force", false, "recover even though a majority of the nodes' addresses answer")
 	cli.FromEnv(c.Flags(), "data-dir")
 	f.Declare(c.Flags())
 	return c

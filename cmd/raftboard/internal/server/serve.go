@@ -56,10 +56,14 @@ type serveFlags struct {
 
 func (a *app) serveCommand() *cobra.Command {
 	f := &serveFlags{cfg: transport.DefaultConfig()}
-	c := cli.Leaf(cli.Verb{Use: "serve", Short: "Run a node",
-		Examples: [2]string{`raftboard serve --auth off --bootstrap-expect 1 --data-dir ./data`,
-			`raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 --join n2:8970,n3:8970 ` +
-				`--tls-cert n1.crt --tls-key n1.key --tls-ca ca.crt`},
+	c := cli.Leaf(cli.Verb{Use: "serve", Short: "Run a node of a production cluster",
+		Long: `Start the first nodes with the same --bootstrap-expect, and with each other in --join. Later nodes
+need only --join. Give every node the same three Raft timeouts. docs/deploy.md has the steps.
+
+The examples start a lone node without credentials, and the first node of three machines.`,
+		Example: `raftboard serve --auth off --bootstrap-expect 1 --data-dir ./data
+raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
+  --join n2:8970,n3:8970 --tls-cert n1.crt --tls-key n1.key --tls-ca ca.crt`,
 		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if err := f.finish(); err != nil {
@@ -87,45 +91,43 @@ func (a *app) serveCommand() *cobra.Command {
 
 func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	cfg := &f.cfg
-	fs.StringVar(&cfg.Name, "node-name", "", "of this node; empty: as the data directory has it, the host's name in a new one")
-	fs.StringVar(&cfg.DataDir, "data-dir", "/var/lib/raftboard", "where the node keeps its log and snapshots")
-	fs.StringVar(&cfg.LogStore, "log-store", "", "how the log is kept: wal or boltdb; empty: as the data directory has it, wal in a new one")
-	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "where clients and nodes connect")
-	fs.StringVar(&cfg.RaftAddr, "raft-addr", cfg.RaftAddr, "where the Raft of other nodes connects")
-	fs.StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "/livez, /readyz, /metrics, /debug/pprof; empty: none")
-	declareHTTP(fs, cfg, "empty: none")
-	fs.StringVar(&f.advertise, "advertise", "", "host that others reach this node by; where ports differ: --advertise-grpc, --advertise-raft")
-	fs.StringVar(&cfg.AdvertiseGRPC, "advertise-grpc", "", "host:port that others reach --grpc-addr by")
-	fs.StringVar(&cfg.AdvertiseRaft, "advertise-raft", "", "host:port that others reach --raft-addr by")
-	fs.IntVar(&cfg.BootstrapExpect, "bootstrap-expect", 0, "found a cluster of this many fresh nodes; 0: join one")
-	fs.StringSliceVar(&cfg.Join, "join", nil, "gRPC addresses of other nodes: host:port or dns:///name:port")
-	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join without a vote")
-	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "shown by status; a node of another name is refused")
+	fs.StringVar(&cfg.Name, "node-name", "", "the name of this node (default: the one in --data-dir, or else the host name)")
+	fs.StringVar(&cfg.DataDir, "data-dir", "/var/lib/raftboard", "keep the log and the snapshots in this directory")
+	fs.StringVar(&cfg.LogStore, "log-store", "", "keep the log as wal or boltdb (default: as found in --data-dir, or else wal)")
+	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients and other nodes on this address")
+	fs.StringVar(&cfg.RaftAddr, "raft-addr", cfg.RaftAddr, "listen for Raft traffic on this address")
+	fs.StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "serve /livez, /readyz, /metrics and /debug/pprof on this address; empty turns it off")
+	declareHTTP(fs, cfg, "off")
+	fs.StringVar(&f.advertise, "advertise", "", "the host by which others reach this node (default: that of the listening addresses)")
+	fs.StringVar(&cfg.AdvertiseGRPC, "advertise-grpc", "", "the host:port by which others reach --grpc-addr, if the port differs")
+	fs.StringVar(&cfg.AdvertiseRaft, "advertise-raft", "", "the host:port by which others reach --raft-addr, if the port differs")
+	fs.IntVar(&cfg.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster of this many nodes (default: join an existing one)")
+	fs.StringSliceVar(&cfg.Join, "join", nil, "find the cluster at these gRPC addresses, each host:port or dns:///name:port")
+	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join as a copy that does not vote")
+	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "name the cluster, and refuse nodes that give another name")
 	declareMaxFeatureLevel(fs, cfg)
 	declareMemory(fs, cfg)
-	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "token (callers bring a token or a certificate), off (callers state their names; with --roles, a name such as supervisor-2 has only that role)")
-	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "this node's certificate: speak TLS; needs --tls-key, and --tls-ca for whom to believe")
-	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the key of --tls-cert")
-	fs.StringVar(&cfg.TLS.CA, "tls-ca", "", "the authorities to believe, also of clients; all three files are read again when they change")
-	fs.BoolVar(&cfg.RolesByName, "roles", false, "with --auth off: "+rolesUsage)
-	fs.BoolVar(&cfg.UnsafeNoAuthOnNetwork, "unsafe-no-auth-on-network", false,
-		"with --auth off: addresses that are not loopback")
-	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "of one principal at this node; 0: no limit")
-	fs.DurationVar(&cfg.DrainDelay, "drain-delay", 0, "between \"not ready\" and handing over, on SIGTERM")
-	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "the same on every node, like --election-timeout and --leader-lease-timeout")
-	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "the same on every node")
-	fs.DurationVar(&cfg.Timing.Lease, "leader-lease-timeout", cfg.Timing.Lease, "the same on every node")
-	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "entries between two snapshots, at least; a large state waits until the log has grown by half of it; --trailing-logs stay behind it")
-	fs.Uint64Var(&cfg.TrailingLogs, "trailing-logs", 10240, "entries kept behind a snapshot, of 1 GiB at most")
+	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "how callers prove who they are: token needs a token or certificate, and off believes their --as")
+	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "serve TLS with this certificate; the three TLS files are reloaded when they change")
+	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the private key file of --tls-cert")
+	fs.StringVar(&cfg.TLS.CA, "tls-ca", "", "trust the nodes and clients that the authorities in this file signed")
+	fs.BoolVar(&cfg.RolesByName, "roles", false, "with --auth off, "+rolesUsage)
+	fs.BoolVar(&cfg.UnsafeNoAuthOnNetwork, "unsafe-no-auth-on-network", false, "allow --auth off on addresses other than loopback")
+	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "limit each caller to this many calls a second on this node (default: no limit)")
+	fs.DurationVar(&cfg.DrainDelay, "drain-delay", 0, "on SIGTERM, report not ready for this long before handing over")
+	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "start an election after this long without hearing from the leader")
+	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "start a new election if one has no winner after this long")
+	fs.DurationVar(&cfg.Timing.Lease, "leader-lease-timeout", cfg.Timing.Lease, "stop leading after this long without contact to a majority")
+	fs.Uint64Var(&cfg.SnapshotThreshold, "snapshot-threshold", 8192, "take a snapshot after at least this many log entries; a large state waits for more")
+	fs.Uint64Var(&cfg.TrailingLogs, "trailing-logs", 10240, "keep this many log entries after taking a snapshot, up to 1 GiB")
 	fs.DurationVar(&cfg.SnapshotInterval, "snapshot-interval", 10*time.Second, "how often a snapshot is considered")
-	fs.DurationVar(&cfg.StoreTimeout, "store-timeout", 20*time.Second, "a call of the disk that lasts longer ends the process; below 0: none")
+	fs.DurationVar(&cfg.StoreTimeout, "store-timeout", 20*time.Second, "exit if a disk operation takes longer than this; a negative value never exits")
 	f.minFree = 64
-	fs.Var((*mebibytes)(&f.minFree), "min-free-mib", "no writes while less than this is free beside a snapshot's size; MiB, or a size such as 2GiB")
-	fs.StringVar(&f.hooks, "hooks", "", "directory of your programs before-write and after-read: see docs/hooks.md")
+	fs.Var((*mebibytes)(&f.minFree), "min-free-mib", "refuse writes unless the disk has room for a snapshot plus this many MiB, or a size such as 2GiB")
+	fs.StringVar(&f.hooks, "hooks", "", "run the programs before-write and after-read from this directory; see docs/hooks.md")
 	fs.StringVar(&f.traceFile, "trace-file", "", "for fault tests: append what is applied here, outside --data-dir")
-	fs.StringVar(&f.logLevel, "log-level", "info", "trace, debug, info, warn, error")
-	fs.StringVar(&f.logFormat, "log-format", "auto", "auto (text on a terminal), text, json")
-	cli.Fold(fs, "roles", "trailing-logs", "advertise-grpc", "advertise-raft", "tls-key", "tls-ca", "election-timeout", "leader-lease-timeout")
+	fs.StringVar(&f.logLevel, "log-level", "info", "log from this level up: trace, debug, info, warn or error")
+	fs.StringVar(&f.logFormat, "log-format", "auto", "write the log as text or json; auto chooses text on a terminal")
 	var all []string
 	fs.VisitAll(func(flag *pflag.Flag) {
 		all = append(all, flag.Name)
@@ -139,13 +141,13 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 
 func declareHTTP(fs *pflag.FlagSet, cfg *transport.Config, unset string) {
 	cfg.Gateway = gateway.New
-	fs.StringVar(&cfg.HTTPAddr, "http-addr", "", "where HTTP and MCP are served, behind a proxy with --http-host; "+unset)
-	fs.StringSliceVar(&cfg.HTTPHosts, "http-host", nil, "host names that --http-addr answers to besides the node's addresses and those of its certificate")
-	cli.Fold(fs, "http-host")
+	fs.StringVar(&cfg.HTTPAddr, "http-addr", "", "serve HTTP, MCP and the dashboard on this address (default: "+unset+")")
+	fs.StringSliceVar(&cfg.HTTPHosts, "http-host", nil, "also answer HTTP requests for these host names, such as a proxy's")
 }
 
 func declareMaxFeatureLevel(fs *pflag.FlagSet, cfg *transport.Config) {
-	fs.Uint32Var(&cfg.MaxFeatureLevel, "max-feature-level", 0, "hold the cluster at this level, so that it can return to an older binary; 0: no hold")
+	fs.Uint32Var(&cfg.MaxFeatureLevel, "max-feature-level", 0,
+		"hold the cluster at this feature level, so that it can return to an older release (default: no hold)")
 }
 
 // finish checks what transport does not know and derives what was left out.

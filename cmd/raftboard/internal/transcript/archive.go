@@ -22,12 +22,12 @@ func (a *app) archiveCommand() *cobra.Command {
 	var dryRun bool
 	var c *cobra.Command
 	q := &wirepb.ArchiveQuery{}
-	c = cli.Leaf(cli.Verb{Use: "archive FILE", Short: "Move digested messages to a file and free their room (operator)",
-		Long: "It writes the messages to a new JSON Lines file, syncs it, and only then frees them. A channel's digest also takes the\n" +
-			"replies and events of its desk within its range. Digests stay, and citations of archived messages resolve to them.\n" +
-			"The board cannot take the messages back. After an interruption, keep the file and run it again with a new name.",
-		Examples: [2]string{`raftboard transcript archive march.jsonl`, `raftboard transcript archive --desk ops --through 5000 --dry-run`},
-		Args:     cobra.MaximumNArgs(1),
+	c = cli.Leaf(cli.Verb{Use: "archive FILE", Short: "Move summarized messages to a file, to make room (operators only)",
+		Long: `It syncs a new JSON Lines file before it removes anything. The digests stay, and citations resolve
+to them. The board cannot read the file back. After an interruption, keep the file and run the
+command again with a new name.`,
+		Example: `raftboard transcript archive --dry-run`,
+		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if !dryRun && (len(args) == 0 || userfile.IsStdout(args[0])) {
 				return exitcode.Usagef("raftboard transcript archive FILE", "name a new file: the messages must be on disk before they are freed")
@@ -51,9 +51,9 @@ func (a *app) archiveCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(render.View{Object: render.Obj("messages", count, "dry_run", true), Text: fmt.Sprintf("would archive %d messages", count)})
 		}})
-	c.Flags().StringVar(&desk, "desk", "", "only this desk (default: every desk)")
-	c.Flags().Uint64Var(&q.Through, "through", 0, "only messages up to this number")
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "only count the messages; no file is needed")
+	c.Flags().StringVar(&desk, "desk", "", "archive only this desk (default: every desk)")
+	c.Flags().Uint64Var(&q.Through, "through", 0, "archive only messages up to this number")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "count the messages, and write no file")
 	return c
 }
 

@@ -40,11 +40,13 @@ func (a *app) acceptShown(ctx context.Context, token string, now bool) error {
 func (a *app) deltaCommand() *cobra.Command {
 	var now bool
 	q := &wirepb.DeltaQuery{}
-	c := cli.Leaf(cli.Verb{Use: "delta", Short: "What you were not yet shown of a conversation",
-		Long: "It is the same again, and longer, until you accept it: do so once your agent has it. 'transcript show --accept' begins a\n" +
-			"conversation. Of a desk a delta has what opens a thread, and the first reply to it; --thread N has all replies to N.",
-		Examples: [2]string{`raftboard transcript delta --as scout --accept`, `raftboard transcript delta --thread 17 --fenced --as scout`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "delta", Short: "Show the messages that are new to you",
+		Long: `Start with "raftboard transcript show --accept". The delta repeats until you accept it, so a crash
+loses no message.`,
+		Example: `raftboard transcript show --accept --as lead
+raftboard transcript post "The cache is slow." --as scout
+raftboard transcript delta --accept --as lead`,
+		Args: cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			got, read, err := b.Delta(ctx, q, a.remote.Reading())
 			if err != nil {
@@ -70,21 +72,25 @@ func (a *app) deltaCommand() *cobra.Command {
 			}
 			return a.acceptShown(ctx, got.GetToken(), now)
 		})})
-	c.Flags().Uint64Var(&q.Thread, "thread", 0, "this message, and what answers it")
-	c.Flags().Uint64Var(&q.Before, "before", 0, "up to this message, which you know")
-	c.Flags().BoolVar(&q.CatchUp, "catch-up", false, "deliver a gap of more than 2,048 messages in pages, instead of refusing it")
-	c.Flags().BoolVar(&now, "accept", false, "accept it once it is printed")
-	c.Flags().BoolVar(&q.Text, "fenced", false, "as text for an agent")
-	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags of --fenced")
+	c.Flags().Uint64Var(&q.Thread, "thread", 0, "show the new replies to this message (default: the desk)")
+	c.Flags().Uint64Var(&q.Before, "before", 0, "stop before this message, which you already know")
+	c.Flags().BoolVar(&q.CatchUp, "catch-up", false, "deliver more than 2,048 new messages in pages (default: refuse)")
+	c.Flags().BoolVar(&now, "accept", false, "accept the delta once it is printed")
+	c.Flags().BoolVar(&q.Text, "fenced", false, "print text for a model, with tags around what other agents wrote")
+	c.Flags().StringVar(&q.Nonce, "nonce", "", "mark the tags around the text with these 8 to 64 random letters and digits")
 	deskFlag(c, &q.Desk)
 	return c
 }
 
 func (a *app) acceptCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "accept TOKEN", Short: "Accept what a delta or a conversation showed you",
-		Long:     "Of two who accept one token one does; the other gets a conflict, exit 4, and asks for the delta again.",
-		Examples: [2]string{`raftboard transcript accept General@17#40 --as scout`, `raftboard transcript accept "$(raftboard transcript delta -o json | jq -r .token)"`},
-		Args:     cobra.ExactArgs(1),
+	return cli.Leaf(cli.Verb{Use: "accept TOKEN", Short: "Mark the messages of a delta as read",
+		Long: `TOKEN is the delta token that delta or show printed. If another process accepted it first, the exit
+code is 4: ask for the delta again.`,
+		Example: `raftboard transcript show --accept --as lead
+raftboard transcript post "The cache is slow." --as scout
+TOKEN=$(raftboard transcript delta --as lead -o 'template={{.token}}')
+raftboard transcript accept "$TOKEN" --as lead`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			r, err := a.accept(ctx, args[0])
 			if err != nil {
@@ -98,11 +104,10 @@ func (a *app) stateCommand() *cobra.Command {
 	var file, desk string
 	var drop bool
 	var thread, present uint64
-	c := cli.Leaf(cli.Verb{Use: "state", Short: "Up to where you were shown which conversation, as JSON; or change that",
-		Long: "At most 64 conversations are kept: --drop forgets one. --import takes over what was printed here, or the older form of one\n" +
-			"conversation. --present N says that you know message N, as one of your own, so that no delta shows it.",
-		Examples: [2]string{`raftboard transcript state --as scout > scout.json`, `raftboard transcript state --drop --desk ops --thread 17 --as scout`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "state", Short: "Show or change how far you have read each conversation",
+		Long:    `The board keeps your position in at most 64 desks and threads.`,
+		Example: `raftboard transcript state --as lead`,
+		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			var r *boardpb.Result
 			var err error
@@ -121,10 +126,10 @@ func (a *app) stateCommand() *cobra.Command {
 			}
 			return a.console.PrintResult(r, fmt.Sprintf("done  rev %d", r.GetRev()))
 		})})
-	c.Flags().BoolVar(&drop, "drop", false, "forget the conversation")
-	c.Flags().Uint64Var(&present, "present", 0, "you know this message")
-	c.Flags().StringVar(&file, "import", "", "replace it all by what this file has (- is standard input)")
-	c.Flags().Uint64Var(&thread, "thread", 0, "the thread of the desk (default: its channel)")
+	c.Flags().BoolVar(&drop, "drop", false, "forget your position in the desk or thread")
+	c.Flags().Uint64Var(&present, "present", 0, "mark this message as known, so that no delta shows it")
+	c.Flags().StringVar(&file, "import", "", "replace all positions with this file of earlier output, or - for standard input")
+	c.Flags().Uint64Var(&thread, "thread", 0, "act on the thread of this message (default: the desk)")
 	c.MarkFlagsMutuallyExclusive("drop", "present", "import")
 	deskFlag(c, &desk)
 	return c

@@ -19,11 +19,11 @@ import (
 func (a *app) digestCommand() *cobra.Command {
 	var file, hash string
 	q, o := &wirepb.PlanQuery{}, &boardpb.PostDigest{}
-	c := cli.Leaf(cli.Verb{Use: "digest [TEXT]", Short: "Sum up the oldest part of a conversation (digester); without a text, show which part is due",
-		Long: "The messages stay, and so does what follows from them: a reader is shown the digest in their place. --from, --through and\n" +
-			"--hash are those of the plan, which is printed without a text; --fenced prints what to sum up.",
-		Examples: [2]string{`raftboard transcript digest --fenced`, `raftboard transcript digest 'The cache was slow; it was replaced.' --from 1 --through 60 --hash $HASH`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "digest [TEXT]", Short: "Summarize old messages, or show which ones are due",
+		Long: `Without TEXT, it prints the range that is due and its hash. With TEXT, a caller with the digester
+role posts the summary, which readers then see in place of that range.`,
+		Example: `raftboard transcript digest --fenced`,
+		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
 			if len(args) == 0 && file == "" {
 				return a.planDigest(ctx, q)
@@ -41,13 +41,13 @@ func (a *app) digestCommand() *cobra.Command {
 			}
 			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
-	c.Flags().Uint64Var(&o.From, "from", 0, "the first message that it stands for")
-	c.Flags().Uint64Var(&o.Through, "through", 0, "the last one")
-	c.Flags().StringVar(&hash, "hash", "", "of what it was made from")
-	c.Flags().StringVar(&file, "file", "", "read the text from this file (- is standard input)")
-	c.Flags().Uint64Var(&q.Thread, "thread", 0, "of this thread (default: of the channel)")
-	c.Flags().BoolVar(&q.Text, "fenced", false, "print what to sum up, as text for an agent")
-	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags of --fenced")
+	c.Flags().Uint64Var(&o.From, "from", 0, "the first message that the summary covers")
+	c.Flags().Uint64Var(&o.Through, "through", 0, "the last message that the summary covers")
+	c.Flags().StringVar(&hash, "hash", "", "the hash of that range, as printed without TEXT")
+	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
+	c.Flags().Uint64Var(&q.Thread, "thread", 0, "summarize the thread of this message (default: the desk)")
+	c.Flags().BoolVar(&q.Text, "fenced", false, "print the messages that are due, as text for a model")
+	c.Flags().StringVar(&q.Nonce, "nonce", "", "mark the tags around the text with these 8 to 64 random letters and digits")
 	deskFlag(c, &q.Desk)
 	return c
 }
@@ -79,11 +79,12 @@ func (a *app) resolveCommand() *cobra.Command {
 	var atRev uint64
 	var window uint32
 	q := &wirepb.CitationQuery{Window: &window}
-	c := cli.Leaf(cli.Verb{Use: "resolve N", Short: "What ^N means to whoever was shown a conversation",
-		Long: "One of: message (it was shown), outside_window, digested (by the digest that is named), superseded (by the message that is\n" +
-			"named), event, other_conversation, never_existed. --raw prints the message too, wherever it is.",
-		Examples: [2]string{`raftboard transcript resolve 17`, `raftboard transcript resolve 17 --desk ops --raw -o json`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "resolve N", Short: "Show what a citation ^N refers to for a reader",
+		Long: `The answer is message, outside_window, digested, superseded, event, other_conversation or
+never_existed.`,
+		Example: `raftboard transcript post "The cache is slow." --as scout
+raftboard transcript resolve 1 --raw`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
 			if q.Sequence, err = strconv.ParseUint(args[0], 10, 64); err != nil {
 				return exitcode.Usagef("the number of a message", "%q is none", args[0])
@@ -109,10 +110,10 @@ func (a *app) resolveCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(view)
 		}})
-	c.Flags().BoolVar(&q.Raw, "raw", false, "with the message")
-	c.Flags().Uint64Var(&q.Thread, "thread", 0, "to whoever was shown this thread")
-	c.Flags().Uint64Var(&q.Before, "before", 0, "up to this message")
-	c.Flags().Uint32Var(&window, "window", 30, "so many messages of it")
+	c.Flags().BoolVar(&q.Raw, "raw", false, "also print the message itself")
+	c.Flags().Uint64Var(&q.Thread, "thread", 0, "answer for a reader of this thread (default: of the desk)")
+	c.Flags().Uint64Var(&q.Before, "before", 0, "answer for a reader of the messages before this number")
+	c.Flags().Uint32Var(&window, "window", 30, "answer for a reader of this many messages")
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
 	return c

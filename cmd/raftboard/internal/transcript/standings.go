@@ -36,21 +36,23 @@ func (o optional) Set(text string) error {
 func (optional) Type() string { return "number" }
 
 func quorumFlags(fs *pflag.FlagSet, q *wirepb.Quorum) {
-	fs.Var(optional{&q.Threshold}, "threshold", "supporters that carry a topic (default 2)")
-	fs.Var(optional{&q.Window}, "window", "messages before the newest one that count (default 30, at most 2048)")
-	fs.BoolVar(&q.Ungrounded, "ungrounded", false, "a support counts without a citation")
-	fs.BoolVar(&q.Evidential, "evidential", false, "a support counts only if its citations lead to evidence")
-	fs.Var(optional{&q.RefutationCap}, "refutation-cap", "from so many refuters on nothing carries a topic")
+	fs.Var(optional{&q.Threshold}, "threshold", "how many supporters carry a topic (default 2)")
+	fs.Var(optional{&q.Window}, "window", "count this many messages before the newest, up to 2048 (default 30)")
+	fs.BoolVar(&q.Ungrounded, "ungrounded", false, "also count support that cites nothing")
+	fs.BoolVar(&q.Evidential, "evidential", false, "count support only if its citations lead to evidence")
+	fs.Var(optional{&q.RefutationCap}, "refutation-cap", "never carry a topic that this many agents refute (default: no cap)")
 }
 
 func (a *app) standingsCommand() *cobra.Command {
 	var atRev uint64
 	q := &wirepb.StandingsQuery{Quorum: &wirepb.Quorum{}}
-	c := cli.Leaf(cli.Verb{Use: "standings", Short: "How the topics of a desk stand, and whether the room agrees",
-		Long: "Proposals and supports with grounds speak for a topic; a grounded !object >N takes the word of whoever spoke for it in\n" +
-			"message N. --at N shows what the room believed then.",
-		Examples: [2]string{`raftboard transcript standings --desk ops`, `raftboard transcript standings --at 17 --evidential`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "standings", Short: "Show which proposals have enough support",
+		Long: `A topic is carried when enough agents propose or support it with grounds. An !object >N with grounds
+cancels the support of message N.`,
+		Example: `raftboard transcript post '!propose #cache add a cache' --as ann
+raftboard transcript post '!support #cache ^1 it halves the load' --as bob
+raftboard transcript standings`,
+		Args: cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			got, read, err := b.Standings(ctx, q, a.remote.ReadingAt(atRev))
 			if err != nil {
@@ -71,7 +73,7 @@ func (a *app) standingsCommand() *cobra.Command {
 			a.console.Warn("%s as of message %d", decision, got.GetAt())
 			return a.console.Out.Print(view)
 		})})
-	c.Flags().Uint64Var(&q.At, "at", 0, "as of this message (default: the newest)")
+	c.Flags().Uint64Var(&q.At, "at", 0, "answer as of this message (default: the newest)")
 	quorumFlags(c.Flags(), q.Quorum)
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
@@ -80,7 +82,7 @@ func (a *app) standingsCommand() *cobra.Command {
 
 // declaredFlag reads "AGENT#TOPIC=LEVEL".
 func declaredFlag(fs *pflag.FlagSet, texts *[]string) {
-	fs.StringArrayVar(texts, "declare", nil, "what an agent is known to know, from 0 to 100: scout#cache=80; repeatable")
+	fs.StringArrayVar(texts, "declare", nil, "declare what an agent knows, as AGENT#TOPIC=0..100; repeatable")
 }
 
 func declaredOf(texts []string) (all []*wirepb.Declared, err error) {
@@ -98,9 +100,10 @@ func (a *app) directoryCommand() *cobra.Command {
 	var atRev uint64
 	var declared []string
 	q := &wirepb.DirectoryQuery{Expertise: &wirepb.Expertise{}}
-	c := cli.Leaf(cli.Verb{Use: "directory", Short: "Who knows what, by what they found out and what others built on that",
-		Examples: [2]string{`raftboard transcript directory --desk ops`, `raftboard transcript directory --declare scout#cache=80 -o json`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "directory", Short: "Show who knows about which topic",
+		Long:    `It weighs each agent's findings, and how much others built on them.`,
+		Example: `raftboard transcript directory --declare 'scout#cache=80'`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) (err error) {
 			if q.Declared, err = declaredOf(declared); err != nil {
 				return err
@@ -126,9 +129,9 @@ func (a *app) directoryCommand() *cobra.Command {
 			view.SetList(jsonform.Directory(read.Rev, got), "rows")
 			return a.console.Out.Print(view)
 		}})
-	c.Flags().Uint64Var(&q.At, "at", 0, "as of this message (default: the newest)")
-	c.Flags().Var(optional{&q.Expertise.Window}, "window", "messages before the newest one that count (default 30, at most 2048)")
-	c.Flags().Var(optional{&q.Expertise.HalfLife}, "half-life", "after so many messages a finding counts half (default 20)")
+	c.Flags().Uint64Var(&q.At, "at", 0, "answer as of this message (default: the newest)")
+	c.Flags().Var(optional{&q.Expertise.Window}, "window", "count this many messages before the newest, up to 2048 (default 30)")
+	c.Flags().Var(optional{&q.Expertise.HalfLife}, "half-life", "halve a finding's weight after this many messages (default 20)")
 	declaredFlag(c.Flags(), &declared)
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
@@ -141,14 +144,16 @@ func (a *app) bidsCommand() *cobra.Command {
 	var declared, members []string
 	var since, turns *uint64
 	q := &wirepb.BidsQuery{Quorum: &wirepb.Quorum{}}
-	c := cli.Leaf(cli.Verb{Use: "bids", Short: "Who should speak next, and why",
-		Long: "The reasons: addressed by somebody, dissent where several topics are carried, knows most about what is contested (with\n" +
-			"--directory), quiet where somebody dominates, or salience: what was said calls for an answer.\n\n" +
-			"With --since a host drives a deliberation turn by turn: the outcome is speak, and next has the floor; converged, once one\n" +
-			"topic is carried and somebody said !commit to it; deadlocked, exhausted or idle. At first each member speaks blind: do not\n" +
-			"show it what was said since. Who has nothing to say says !defer.",
-		Examples: [2]string{`raftboard transcript bids --desk ops --directory`, `raftboard transcript bids --since 41 --member scout --member lead=2000`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "bids", Short: "Suggest who should speak next, and why",
+		Long: `Each member gets a score, called its urge, for being addressed, dissenting, knowing the contested
+topic, having been quiet, or having something to answer.
+
+With --since, a host runs a deliberation turn by turn. The outcome is speak, converged, deadlocked,
+exhausted or idle. It converges once one topic is carried and someone posts !commit. In the first
+round, do not show members what the others said. A member with nothing to say posts !defer.`,
+		Example: `raftboard transcript post "The cache is slow." --as scout
+raftboard transcript bids --since 1 --member scout --member lead`,
+		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) (err error) {
 			if q.Declared, err = declaredOf(declared); err != nil {
 				return err
@@ -189,12 +194,13 @@ func (a *app) bidsCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(view)
 		}})
-	c.Flags().Uint64Var(&q.At, "at", 0, "as of this message (default: the newest)")
-	c.Flags().StringArrayVar(&members, "member", nil, "who may speak, with the urge it takes: scout=2000; repeatable, in the order that decides ties (default: who spoke lately)")
-	c.Flags().BoolVar(&expertise, "directory", false, "who knows most about what is contested is heard")
-	c.Flags().Var(optional{&since}, "since", "of a deliberation that began behind this message")
-	c.Flags().Var(optional{&turns}, "turns", "with --since: so many messages of members end it (default 12)")
-	c.Flags().Var(optional{&q.DeferCap}, "defer-cap", "from so many defers on they decide no topic")
+	c.Flags().Uint64Var(&q.At, "at", 0, "answer as of this message (default: the newest)")
+	c.Flags().StringArrayVar(&members, "member", nil,
+		"let NAME speak, or with NAME=N only from a score of N; repeatable, and the first wins ties (default: recent speakers)")
+	c.Flags().BoolVar(&expertise, "directory", false, "favor the agent who knows most about the contested topic")
+	c.Flags().Var(optional{&since}, "since", "run a deliberation that began after this message")
+	c.Flags().Var(optional{&turns}, "turns", "with --since, end after this many messages from members (default 12)")
+	c.Flags().Var(optional{&q.DeferCap}, "defer-cap", "stop letting !defer choose the contested topic after this many defers (default: no cap)")
 	quorumFlags(c.Flags(), q.Quorum)
 	declaredFlag(c.Flags(), &declared)
 	deskFlag(c, &q.Desk)

@@ -29,7 +29,11 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 
 // transcriptCommand groups the verbs of what is said on a board.
 func (a *app) transcriptCommand() *cobra.Command {
-	return cli.Noun("transcript", "What agents and people say to each other, and what they argue for",
+	return cli.Noun(cli.Verb{Use: "transcript", Short: "Exchange messages between agents, and reach decisions",
+		Long: `Messages are numbered, and belong to a desk, which is a named channel. A message and its replies
+form a thread.`,
+		Example: `raftboard transcript post "The cache is slow." --as scout
+raftboard transcript show`},
 		a.postMessageCommand(), a.showCommand(), a.threadsCommand(),
 		a.deltaCommand(), a.acceptCommand(), a.stateCommand(),
 		a.digestCommand(), a.resolveCommand(), a.archiveCommand(),
@@ -40,11 +44,12 @@ func (a *app) postMessageCommand() *cobra.Command {
 	var file string
 	var to uint64
 	o := &boardpb.Post{}
-	c := cli.Leaf(cli.Verb{Use: "post TEXT", Short: "Say something on a desk; --to answers an earlier message",
-		Long: "A line that begins with !propose, !support, !object, !refute, !evidence, !question, !commit, !defer or !supersede takes\n" +
-			"part in the deliberation: !support #TOPIC >ANSWERED ^CITED text. @NAME tells somebody: watch --to NAME.",
-		Examples: [2]string{`raftboard transcript post '!propose #cache put a cache before it' --as scout`,
-			`raftboard transcript post --file report.md --to 17 --desk ops --cite facts/latency@3`},
+	c := cli.Leaf(cli.Verb{Use: "post TEXT", Short: "Post a message or a reply",
+		Long: `@NAME notifies that agent. A line that starts with !propose, !support, !object, !refute, !evidence,
+!question, !commit, !defer or !supersede counts towards the standings. In it, #TOPIC names the
+topic, ^N cites message N as grounds, and >N responds to message N.`,
+		Example: `raftboard transcript post '!propose #cache add a cache, @lead' --as scout
+raftboard transcript post 'How large?' --to 1 --as lead`,
 		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			text, err := cli.ReadText(args, file, a.console.In.Text)
@@ -59,17 +64,17 @@ func (a *app) postMessageCommand() *cobra.Command {
 			a.console.WarnUncounted(r)
 			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
-	c.Flags().Uint64Var(&to, "to", 0, "the number of the message that this one answers")
-	c.Flags().StringVar(&file, "file", "", "read the text from this file (- is standard input)")
-	c.Flags().StringVar(&o.Label, "label", "", "the name you are shown by, beside your own")
-	c.Flags().BoolVar(&o.Person, "person", false, "you are no agent: what you say moves no standings")
+	c.Flags().Uint64Var(&to, "to", 0, "reply to the message with this number")
+	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
+	c.Flags().StringVar(&o.Label, "label", "", "show this name beside your own")
+	c.Flags().BoolVar(&o.Person, "person", false, "post as a person, whose messages do not count in the standings")
 	deskFlag(c, &o.Desk)
 	cli.CiteFlag(c.Flags(), &o.Cites)
 	return c
 }
 
 func deskFlag(c *cobra.Command, desk *string) {
-	c.Flags().StringVar(desk, "desk", "", "the desk it is said on (default: General)")
+	c.Flags().StringVar(desk, "desk", "", "use the desk with this name (default: General)")
 }
 
 // conversationFlags repeats a conversation in a suggested command. The node has checked the desk's name.
@@ -89,11 +94,11 @@ func (a *app) showCommand() *cobra.Command {
 	var accept bool
 	q := &wirepb.ProjectQuery{}
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "show", Short: "What was said last on a desk, or in a thread",
-		Long: "Of a desk: what opens a thread, and the first reply to it. --thread N shows a message and what answers it. --fenced\n" +
-			"prints it for an agent, between tags: put that into a user's or a tool's message, never into a system prompt.",
-		Examples: [2]string{`raftboard transcript show --desk ops --window 100`, `raftboard transcript show --thread 17 --fenced`},
-		Args:     cobra.NoArgs,
+	c = cli.Leaf(cli.Verb{Use: "show", Short: "Show the latest messages of a desk or a thread",
+		Long: `For a desk, it shows the first message and first reply of each thread. Put the output of --fenced in
+a user or tool message, never in a system prompt.`,
+		Example: `raftboard transcript show --window 100`,
+		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			if c.Flags().Changed("window") {
 				q.Window = &window
@@ -108,14 +113,14 @@ func (a *app) showCommand() *cobra.Command {
 			}
 			return a.acceptShown(ctx, got.GetToken(), true)
 		})})
-	c.Flags().Uint64Var(&q.Thread, "thread", 0, "this message, and what answers it")
-	c.Flags().Uint64Var(&q.Before, "before", 0, "only what was said before this message")
-	c.Flags().Uint32Var(&window, "window", 30, "the newest so many, at most 512")
-	c.Flags().BoolVar(&accept, "accept", false, "once it is printed: from now on 'transcript delta' shows what is new")
-	c.Flags().BoolVar(&q.Raw, "raw", false, "every message of the desk, events too")
-	c.Flags().BoolVar(&q.Sidecar, "sidecar", false, "with -o json: the traces, mentions and parts of each")
-	c.Flags().BoolVar(&q.Text, "fenced", false, "as text for an agent")
-	c.Flags().StringVar(&q.Nonce, "nonce", "", "8 to 64 random letters and digits for the tags of --fenced")
+	c.Flags().Uint64Var(&q.Thread, "thread", 0, "show this message and its replies")
+	c.Flags().Uint64Var(&q.Before, "before", 0, "show only messages before this number")
+	c.Flags().Uint32Var(&window, "window", 30, "show this many of the newest messages, up to 512")
+	c.Flags().BoolVar(&accept, "accept", false, "mark the messages as read, so that transcript delta continues from here")
+	c.Flags().BoolVar(&q.Raw, "raw", false, "show every message of the desk, including events")
+	c.Flags().BoolVar(&q.Sidecar, "sidecar", false, "with -o json, include each message's deliberation lines, mentions and parts")
+	c.Flags().BoolVar(&q.Text, "fenced", false, "print text for a model, with tags around what other agents wrote")
+	c.Flags().StringVar(&q.Nonce, "nonce", "", "mark the tags around the text with these 8 to 64 random letters and digits")
 	deskFlag(c, &q.Desk)
 	a.g.AtRevFlag(c, &atRev)
 	return c
@@ -162,9 +167,9 @@ func someNum(n uint64) string {
 func (a *app) threadsCommand() *cobra.Command {
 	var limit uint32
 	q := &wirepb.ThreadsQuery{Limit: &limit}
-	c := cli.Leaf(cli.Verb{Use: "threads", Short: "The threads of a desk that were answered last",
-		Examples: [2]string{`raftboard transcript threads --desk ops`, `raftboard transcript show --thread "$(raftboard transcript threads -o name | head -1)"`},
-		Args:     cobra.NoArgs,
+	c := cli.Leaf(cli.Verb{Use: "threads", Short: "List the threads with the latest replies",
+		Example: `raftboard transcript threads`,
+		Args:    cobra.NoArgs,
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, _ []string) error {
 			page, read, err := b.ThreadPage(ctx, q, a.remote.Reading())
 			if err != nil {
@@ -183,8 +188,8 @@ func (a *app) threadsCommand() *cobra.Command {
 			}
 			return a.console.Out.Print(view)
 		})})
-	c.Flags().Uint32Var(&limit, "limit", 5, "at most this many, and at most 50")
-	c.Flags().Uint64Var(&q.Before, "before", 0, "only threads whose latest reply is before this message")
+	c.Flags().Uint32Var(&limit, "limit", 5, "list at most this many threads, up to 50")
+	c.Flags().Uint64Var(&q.Before, "before", 0, "list only threads whose latest reply precedes this message")
 	deskFlag(c, &q.Desk)
 	return c
 }

@@ -34,7 +34,12 @@ func matches(pattern, key string) bool {
 }
 
 func (a *app) loopCommand() *cobra.Command {
-	return cli.Noun("loop", "Loops: what holds leases between two commands",
+	return cli.Noun(cli.Verb{Use: "loop", Short: "Open, renew and close loops, the sessions that hold leases",
+		Long: `A loop is one process's session on a board. It holds leases between commands, and ends when it is
+closed or stays silent for too long. Commands take it from --loop or RAFTBOARD_LOOP.`,
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard claim claims/backup --loop $LOOP
+raftboard loop close $LOOP`},
 		a.loopOpenCommand(), a.loopKeepaliveCommand(), a.loopCloseCommand())
 }
 
@@ -42,9 +47,8 @@ func (a *app) loopOpenCommand() *cobra.Command {
 	var ttl time.Duration
 	var label, parent, nonce string
 	c := cli.Leaf(cli.Verb{Use: "open", Short: "Open a loop and print its id",
-		Examples: [2]string{`export RAFTBOARD_LOOP=$(raftboard loop open --ttl 10m -o name)`,
-			`raftboard loop open --label build-4711 -o json`},
-		Args: cobra.NoArgs,
+		Example: `export RAFTBOARD_LOOP=$(raftboard loop open --ttl 10m -o name)`,
+		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if ttl <= 0 {
 				return exitcode.Usagef("--ttl 30s", "--ttl %v must be above zero", ttl)
@@ -61,18 +65,19 @@ func (a *app) loopOpenCommand() *cobra.Command {
 			return a.console.Out.Print(render.View{Object: o, Names: []string{l.ID()},
 				Text: fmt.Sprintf("loop %s  ttl %s", l.ID(), render.Duration(l.TTL().Milliseconds()))})
 		}})
-	c.Flags().DurationVar(&ttl, "ttl", 30*time.Second, "how long it may be silent")
-	c.Flags().StringVar(&label, "label", "", "shown in its events, decides nothing")
-	c.Flags().StringVar(&parent, "parent", "", "the loop that started it")
-	c.Flags().StringVar(&nonce, "nonce", "", "the same nonce gives the same loop while it lives")
+	c.Flags().DurationVar(&ttl, "ttl", 30*time.Second, "end the loop after this long without a call")
+	c.Flags().StringVar(&label, "label", "", "show this label in the loop's events")
+	c.Flags().StringVar(&parent, "parent", "", "the id of the loop that started this one")
+	c.Flags().StringVar(&nonce, "nonce", "", "return the live loop that was opened with this nonce, if there is one")
 	return c
 }
 
 func (a *app) loopKeepaliveCommand() *cobra.Command {
 	var every time.Duration
-	c := cli.Leaf(cli.Verb{Use: "keepalive [LOOP]", Short: "Renew a loop and the leases it holds",
-		Examples: [2]string{`raftboard loop keepalive --every 10s`, `raftboard loop keepalive $LOOP`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "keepalive [LOOP]", Short: "Renew a loop and all its leases",
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard loop keepalive $LOOP`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if every < 0 {
 				return exitcode.Usagef("--every 10s", "--every %v must not be negative", every)
@@ -98,7 +103,7 @@ func (a *app) loopKeepaliveCommand() *cobra.Command {
 				}
 			}
 		}})
-	c.Flags().DurationVar(&every, "every", 0, "go on until interrupted or refused")
+	c.Flags().DurationVar(&every, "every", 0, "keep renewing at this interval until interrupted or refused (default: renew once)")
 	return c
 }
 
@@ -115,9 +120,10 @@ func (a *app) loopAlive(r *boardpb.Result, id string) error {
 
 func (a *app) loopCloseCommand() *cobra.Command {
 	var abandoned bool
-	c := cli.Leaf(cli.Verb{Use: "close [LOOP]", Short: "End a loop; what it holds becomes free",
-		Examples: [2]string{`raftboard loop close`, `raftboard loop close $LOOP`},
-		Args:     cobra.MaximumNArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "close [LOOP]", Short: "End a loop and free what it holds",
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard loop close $LOOP`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			id, err := a.loopOf(args)
 			if err != nil {
@@ -135,7 +141,7 @@ func (a *app) loopCloseCommand() *cobra.Command {
 			r.Loop = id
 			return a.console.PrintResult(r, "closed loop "+id)
 		}})
-	c.Flags().BoolVar(&abandoned, "abandoned", false, "its process died: if it was a member's last loop, tell those who wait")
+	c.Flags().BoolVar(&abandoned, "abandoned", false, "report that its process died; if it was a member's last loop, waiting members are told")
 	return c
 }
 

@@ -25,15 +25,15 @@ type orderFlags struct {
 }
 
 func (f *orderFlags) declare(fs *pflag.FlagSet) {
-	fs.Func("priority", "from `0..9`; 0 is claimed first (default 5)", func(text string) error {
+	fs.Func("priority", "give the item this priority, `0..9`; 0 is claimed first (default 5)", func(text string) error {
 		if text = strings.TrimPrefix(strings.ToLower(text), "p"); len(text) != 1 || text[0] < '0' || text[0] > '9' {
 			return errors.New("a priority is a whole number from 0 to 9")
 		}
 		f.priority = new(uint32(text[0] - '0'))
 		return nil
 	})
-	fs.Var(&f.delay, "delay", "nobody can claim the item for this long, as in 90s or 7d")
-	fs.StringSliceVar(&f.needs, "needs", nil, "`keys` of items that must be done first, with commas between them")
+	fs.Var(&f.delay, "delay", "keep the item from being claimed for this long, such as 90s or 7d")
+	fs.StringSliceVar(&f.needs, "needs", nil, "hold the item back until the items with these `keys` are done")
 }
 
 // applyTo leaves a priority that the item has, and adds to its needs.
@@ -69,14 +69,17 @@ func (a *app) postCommand() *cobra.Command {
 	var from fromFlags
 	var keys []string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
-	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE", Short: "Offer work: one item, or one for each row of a file",
-		Long: "--from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped, up to 2 GiB and 5,000,000 rows.\n" +
-			"A row is the item's value. The whole file is checked first. After an interruption, run it again to post the rest.\n" +
-			"TEMPLATE takes {COLUMN} or {meta.id}, {line} for a plain line, {@row} for the row's number, {@hash} for its hash,\n" +
-			"and {COLUMN:hash}. For example: find . -type f | raftboard post --from - --key 'claims/{@hash}'\n" +
-			"--priority, --delay and --needs apply to every row. If a key exists with another value, the exit code is 4.",
-		Examples: [2]string{`raftboard post claims/review-api '{"pr":17}' --priority 2 --needs claims/build`,
-			`raftboard post --from backlog.csv --key 'claims/{id}' --priority-from prio --needs-from after`},
+	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE",
+		Short: "Add an item to a queue, or one item for each row of a file",
+		Long: `--from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped. It checks the
+whole file first, and each row becomes an item's value. After an interruption, run it again to post
+the rest. If a key exists with another value, post exits with 4.
+
+TEMPLATE may use {COLUMN}, {meta.id}, {COLUMN:hash}, {line} for a plain line, {@row} for the row's
+number and {@hash} for its hash. --priority, --delay and --needs apply to every row.`,
+		Example: `raftboard post claims/build '{"pr":17}' --priority 2
+raftboard post claims/ship '{"pr":17}' --needs claims/build
+printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-{id}'`,
 		Args: cobra.MaximumNArgs(2),
 		Run: func(ctx context.Context, args []string) error {
 			if err := order.check(); err != nil {
@@ -115,7 +118,7 @@ func (a *app) postCommand() *cobra.Command {
 	order.declare(c.Flags())
 	c.Flags().AddFlagSet(single)
 	c.Flags().AddFlagSet(backlog)
-	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, the `template` of the keys; a value without { is the key of --cert")
+	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, make each key from this `template`; a value without { is the key file of --cert")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }

@@ -31,19 +31,19 @@ type fromFlags struct {
 }
 
 func (f *fromFlags) declare(fs *pflag.FlagSet) {
-	fs.StringVar(&f.path, "from", "", "post an item for each row of this `file` (- is standard input)")
-	fs.StringVar(&f.read.PriorityFrom, "priority-from", "", "the `column` with the row's priority")
-	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "the `column` that lists the ids or keys that the row needs")
-	fs.StringVar((*string)(&f.read.Format), "format", "", "csv, tsv, json, jsonl, xlsx or lines (default: detected)")
-	fs.StringVar(&f.read.Encoding, "encoding", "", "the file's encoding, such as windows-1250 or shift_jis (default: detected)")
-	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "the line with the column names (default: detected)")
-	fs.Func("delimiter", "the `character` between the columns, tab, or none for a single column (default: detected)", f.setDelimiter)
-	fs.StringVar((*string)(&f.read.Quoting), "quoting", "", "standard if quotes enclose cells, none if they are text (default: detected)")
-	fs.StringVar(&f.read.Sheet, "sheet", "", "the `name` of the workbook's sheet (default: the only one with data)")
-	fs.StringVar(&f.read.RowsFrom, "rows-from", "", "the `field` of a JSON object whose array holds the rows, such as data")
+	fs.StringVar(&f.path, "from", "", "post an item for each row of this `file`, or - for standard input")
+	fs.StringVar(&f.read.PriorityFrom, "priority-from", "", "take each row's priority from this `column`")
+	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "take the ids or keys that each row needs from this `column`")
+	fs.StringVar((*string)(&f.read.Format), "format", "", "read the file as csv, tsv, json, jsonl, xlsx or lines (default: detected)")
+	fs.StringVar(&f.read.Encoding, "encoding", "", "read the file in this encoding, such as shift_jis (default: detected)")
+	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "take the column names from this line (default: detected)")
+	fs.Func("delimiter", "split columns at this `character`, at tab, or none for one column (default: detected)", f.setDelimiter)
+	fs.StringVar((*string)(&f.read.Quoting), "quoting", "", "treat quotes as standard CSV quoting, or as text with none (default: detected)")
+	fs.StringVar(&f.read.Sheet, "sheet", "", "read the workbook's sheet of this `name` (default: the only one with data)")
+	fs.StringVar(&f.read.RowsFrom, "rows-from", "", "take the rows from this `field` of a JSON object")
 	fs.BoolVar(&f.post.DryRun, "dry-run", false, "check the file and show its items, but post nothing")
-	fs.BoolVar(&f.post.Afresh, "afresh", false, "do not resume an earlier run: post its purged items again")
-	fs.Var((*cli.LongDuration)(&f.post.WaitForRoom), "wait", "whenever the board is full, wait this long for room")
+	fs.BoolVar(&f.post.Afresh, "afresh", false, "start over instead of resuming, which posts purged items again")
+	fs.Var((*cli.LongDuration)(&f.post.WaitForRoom), "wait", "wait this long for room whenever the board is full (default: stop)")
 }
 
 func (f *fromFlags) setDelimiter(text string) error {

@@ -16,13 +16,12 @@ import (
 func (a *app) purgeCommand() *cobra.Command {
 	var opts client.PurgeOptions
 	var state string
-	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked", Short: "Remove finished items for good, to make room (orchestrator, operator)",
-		Long: "Results and partial work under keys of their own go with their item, unless --keep-results is given. A pattern of\n" +
-			"owned keys, such as 'results/**', removes those keys alone, even ones written for no item (operator).\n" +
-			"Items and results that an unfinished item needs stay, and are counted.\n" +
-			"A purge cannot be undone, so save the results first: raftboard results PATTERN -o jsonl > results.jsonl",
-		Examples: [2]string{`raftboard purge 'claims/*' --state done --older-than 7d`, `raftboard purge 'claims/*' --state parked --dry-run`},
-		Args:     cobra.ExactArgs(1),
+	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked", Short: "Remove finished or parked items for good, to make room",
+		Long: `A purge cannot be undone, so save the output of "raftboard results" first. Items that an unfinished
+item needs stay. purge needs the orchestrator or operator role. An operator may also give a pattern
+of owned keys, such as 'results/**', to remove those alone.`,
+		Example: `raftboard purge 'claims/*' --state done --older-than 7d --dry-run`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if state != "done" && state != "parked" {
 				return exitcode.Usagef("--state done", "purge needs --state done or --state parked")
@@ -30,9 +29,9 @@ func (a *app) purgeCommand() *cobra.Command {
 			opts.Parked = state == "parked"
 			return a.purge(ctx, args[0], opts)
 		}})
-	c.Flags().StringVar(&state, "state", "", "which items to remove: done or parked")
-	c.Flags().Var((*cli.LongDuration)(&opts.OlderThan), "older-than", "only items that ended at least this long ago, as in 12h or 7d")
-	c.Flags().BoolVar(&opts.KeepResults, "keep-results", false, "leave results and partial work that have keys of their own")
+	c.Flags().StringVar(&state, "state", "", "remove the items in this state, done or parked; required")
+	c.Flags().Var((*cli.LongDuration)(&opts.OlderThan), "older-than", "remove only items that ended at least this long ago, such as 7d")
+	c.Flags().BoolVar(&opts.KeepResults, "keep-results", false, "keep results and partial work that have their own keys")
 	c.Flags().BoolVar(&opts.DryRun, "dry-run", false, "count what would be removed, and remove nothing")
 	c.ValidArgsFunction = a.completer.Keys
 	return c

@@ -47,13 +47,12 @@ func (f resultFlags) check(form render.Form) error {
 
 func (a *app) resultsCommand() *cobra.Command {
 	var f resultFlags
-	c := cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the done items with their inputs and results",
-		Long: "Standard error says how many matching items are not done, and how many purge or keep_done have removed.\n" +
-			"This command also takes -o csv. The fields of the results are then columns, and text that a spreadsheet would run\n" +
-			"as a formula gets an apostrophe in front. -o jsonl leaves every value as it is.\n" +
-			"With --follow, an item that is removed before it could be read is printed as gone, and the exit code is 1.",
-		Examples: [2]string{`raftboard results 'claims/*' -o csv --all --order posted --input-columns --bom > results.csv`,
-			`raftboard results 'claims/*' --follow -o jsonl | jq -r '"\(.result)  \(.input)"'`},
+	c := cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
+		Long: `Standard error counts the items that are unfinished or were removed. With -o csv, each field of the
+results gets a column, and text that a spreadsheet would run as a formula gets a leading apostrophe.
+If --follow finds an item already removed, it prints it as gone and exits with 1.`,
+		Example: `raftboard results 'claims/*'
+raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if err := f.check(a.console.Out.Form); err != nil {
@@ -69,13 +68,13 @@ func (a *app) resultsCommand() *cobra.Command {
 			return a.results(ctx, b, cli.AsPattern(args[0]), f)
 		}})
 	fs := c.Flags()
-	fs.StringVar(&f.order, "order", orderByKey, "key, or posted for the order in which the items were posted")
-	fs.BoolVar(&f.all, "all", false, "also print the items that are not done, with their status and the reason")
+	fs.StringVar(&f.order, "order", orderByKey, "the order of the items: key or posted")
+	fs.BoolVar(&f.all, "all", false, "also print unfinished items, with their status and reason")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
-	fs.BoolVar(&f.follow, "follow", false, "go on, and print each item as it finishes")
-	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, end once no matching item can still finish")
-	fs.UintVar(&f.count, "count", 0, "with --follow, end after this many items")
+	fs.BoolVar(&f.follow, "follow", false, "keep running, and print each item as it finishes")
+	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, exit once no item can still finish")
+	fs.UintVar(&f.count, "count", 0, "with --follow, exit after this many items")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }

@@ -1,0 +1,155 @@
+package main
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/manual"
+)
+
+// documented lists cmd and every visible command below it.
+func documented(cmd *cobra.Command) []*cobra.Command {
+	all := []*cobra.Command{cmd}
+	for _, c := range cli.Subcommands(cmd) {
+		all = append(all, documented(c)...)
+	}
+	return all
+}
+
+func helpOf(cmd *cobra.Command) string {
+	var out strings.Builder
+	cmd.SetOut(&out)
+	manual.Help(cmd, nil)
+	return out.String()
+}
+
+func TestEveryCommandHasASummaryAnExampleAndANarrowHelp(t *testing.T) {
+	summary := regexp.MustCompile(`^[A-Z]\S*( \S+){2,}[^.]$`)
+	for _, c := range documented(testApp().root()) {
+		if !summary.MatchString(c.Short) {
+			t.Errorf("%s: %q is not a one-line summary", c.CommandPath(), c.Short)
+		}
+		if !strings.Contains(c.Example, c.CommandPath()) {
+			t.Errorf("%s: the example %q does not show the command", c.CommandPath(), c.Example)
+		}
+		if c.Run != nil || c.RunE == nil {
+			t.Errorf("%s must have RunE only", c.CommandPath())
+		}
+		if c.HasParent() && !regexp.MustCompile(`(?m)^  `+c.Name()+` +`+regexp.QuoteMeta(c.Short)+`$`).MatchString(helpOf(c.Parent())) {
+			t.Errorf("%s has no line in the help of its parent; top-level commands are listed in manual/help.go", c.CommandPath())
+		}
+		for line := range strings.SplitSeq(helpOf(c), "\n") {
+			if utf8.RuneCountInString(line) > 100 {
+				t.Errorf("%s: this line is wider than 100 columns: %s", c.CommandPath(), line)
+			}
+		}
+	}
+}
+
+// A phrase has four words before any comma or bracket, and does not lean on the flag's name or on the flag above.
+func TestEveryFlagIsExplainedByAPhrase(t *testing.T) {
+	leans := regexp.MustCompile(`^(of|that|only|as|at|for|from|to|before|after|again|so|it|the same|this|these|with the)\b`)
+	isPhrase := func(text string) bool {
+		words, _, _ := strings.Cut(text, " (")
+		return !leans.MatchString(text) && regexp.MustCompile(`[^\s,]+( [^\s,]+){3}`).MatchString(words)
+	}
+	for _, fragment := range []string{"before that", "of the node or the client", "trace, debug, info, warn, error", "the same on every node"} {
+		if isPhrase(fragment) {
+			t.Errorf("%q passes for a phrase", fragment)
+		}
+	}
+	for _, c := range documented(testApp().root()) {
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden && !isPhrase(f.Usage) {
+				t.Errorf("%s --%s: %q is a fragment", c.CommandPath(), f.Name, f.Usage)
+			}
+		})
+	}
+}
+
+// onlyParsed names the commands whose examples run until they are stopped, put load on the machine,
+// or need other nodes or a stopped one.
+func onlyParsed(cmd *cobra.Command) bool {
+	return slices.Contains([]string{"dev", "serve", "demo", "bench", "watch", "recover", "log", "log convert",
+		"node add", "node remove", "node promote", "node demote", "node step-down"}, strings.TrimPrefix(cmd.CommandPath(), "raftboard "))
+}
+
+func TestExamplesThatCannotRunHereParse(t *testing.T) {
+	for _, c := range documented(testApp().root()) {
+		if !onlyParsed(c) {
+			continue
+		}
+		for line := range strings.SplitSeq(strings.ReplaceAll(c.Example, "\\\n", ""), "\n") {
+			named, args, err := testApp().root().Find(regexp.MustCompile(`'[^']*'|\S+`).FindAllString(line, -1)[1:])
+			if err == nil {
+				err = named.ParseFlags(args)
+			}
+			if err == nil {
+				err = named.ValidateArgs(named.Flags().Args())
+			}
+			if err != nil {
+				t.Errorf("%s: %v", line, err)
+			}
+		}
+	}
+}
+
+// Each example gets a new board and an empty directory, so it has to set up all that it needs.
+func TestExamplesWorkWhenTheyArePasted(t *testing.T) {
+	t.Parallel()
+	addr := unusedAddr()
+	launch(t, "dev", "--grpc-addr", addr).says("not for production")
+	for _, c := range documented(testApp().root()) {
+		if onlyParsed(c) {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		shell := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", "raftboard board create $RAFTBOARD_BOARD\n"+c.Example)
+		shell.Dir, shell.WaitDelay = t.TempDir(), time.Minute
+		// A flag that only an example runs does not count as tested, because nothing checks its effect.
+		shell.Env = append(os.Environ(), runsVariable+"=", "TMPDIR="+shell.Dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_ENDPOINTS="+addr,
+			"RAFTBOARD_AS=ada", "RAFTBOARD_BOARD="+strings.ReplaceAll(c.CommandPath(), " ", "-"))
+		out, err := shell.CombinedOutput()
+		cancel()
+		if err != nil {
+			t.Errorf("%s: %v\n%s\n%s", c.CommandPath(), err, c.Example, out)
+		}
+	}
+}
+
+func TestTheReferenceIsFresh(t *testing.T) {
+	got, err := os.ReadFile("REFERENCE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if string(got) != manual.Reference(testApp().root()) {
+		t.Error("REFERENCE.md is not what the commands say: go run ./cmd/raftboard docs > cmd/raftboard/REFERENCE.md")
+	}
+}
+
+func TestTheReferenceShowsEveryFlagAndExample(t *testing.T) {
+	page := manual.Reference(testApp().root())
+	for _, c := range documented(testApp().root())[1:] {
+		_, section, _ := strings.Cut(page, "# "+c.CommandPath()+"\n")
+		section, _, _ = strings.Cut(section, "\n\n##")
+		if !strings.Contains(section, "```sh\n"+c.Example+"\n```") {
+			t.Errorf("%s: its example is not shown as code", c.CommandPath())
+		}
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden && !regexp.MustCompile("(`|, )--"+f.Name+"[ `]").MatchString(section) {
+				t.Errorf("%s: --%s is missing", c.CommandPath(), f.Name)
+			}
+		})
+	}
+}
