@@ -105,6 +105,7 @@ func mayImport() map[string][]string {
 		"cmd":              {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
 		"jepsen":           {"fsm", "node", "transport", "client", "jepsen"},
 		"internal/planted": {}, // it knows no room of the product
+		"internal/hint":    {"fsm/pb"},
 		"deploy":           {},
 		"internal":         {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 
@@ -133,6 +134,9 @@ func mayImport() map[string][]string {
 // plants is the leaf package that even the state machine may import: it is empty
 // without the build tag "faults", which a test of its own proves on the release binary.
 const plants = "internal/planted"
+
+// hints is the other package of internal/ that the state machine and the node may import. It knows no world either.
+const hints = "internal/hint"
 
 // serverParts lists what every package of transport/internal may import, and the named ones besides.
 func serverParts(names ...string) []string {
@@ -163,7 +167,7 @@ func TestImportsGoOneWay(t *testing.T) {
 		}
 		for _, path := range s.imports() {
 			inner, ours := strings.CutPrefix(path, module+"/")
-			if inner == plants && !within(s.dir, "cmd", "deploy") {
+			if inner == plants && !within(s.dir, "cmd", "deploy") || inner == hints {
 				continue
 			}
 			if within(inner, "internal") && !within(s.dir, "fsm", "node") {
@@ -183,7 +187,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fence") {
+		if s.test || !within(s.dir, "fsm", "internal/fence", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

@@ -5,6 +5,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 )
 
 // RequiredLevel is the feature level that a command needs. The leader does not propose it below that
@@ -19,7 +20,7 @@ func CheckLevel(c *boardpb.Command, level uint32) *boardpb.Result {
 	if r := board.CheckOldCap(c); r != nil {
 		return r
 	}
-	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(RequiredLevel(c)),
-		Message: fmt.Sprintf("this needs feature level %d, and the cluster is at level %d", RequiredLevel(c), level),
-		Hint:    "upgrade all nodes; raftboard status shows which ones hold the level back"}
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(RequiredLevel(c)),
+		Message: fmt.Sprintf("this needs feature level %d, and the cluster is at level %d", RequiredLevel(c), level)},
+		hint.New("upgrade all nodes; {status} shows which ones hold the level back"))
 }

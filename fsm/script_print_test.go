@@ -50,7 +50,7 @@ func quiet(m protoreflect.Message, d protoreflect.FieldDescriptor) bool {
 		return true // "? wall" shows it
 	}
 	switch d.Name() {
-	case "t_ms", "outcome", "code", "message", "hint", "file":
+	case "t_ms", "outcome", "code", "message", "hint", "hint_wording", "file":
 		return m.Descriptor().Name() == "Result"
 	case "first":
 		return true // the version or the rev says it

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	"raftboard/internal/planted"
 )
 
@@ -38,7 +39,7 @@ func (n *Node) StepDown(ctx context.Context, to string) error {
 			return err
 		}
 	}
-	return refuse(boardpb.Code_CODE_WRONG_STATE, "`raftboard status` shows the voters that answer",
+	return refuse(boardpb.Code_CODE_WRONG_STATE, hint.New("`{status}` shows the voters that answer"),
 		"node %s cannot lead: it is not a voter that answers", rec.Name)
 }
 
@@ -62,7 +63,7 @@ func (n *Node) transferToOneOf(ctx context.Context, voters []raft.Server, mustBe
 		voters = slices.DeleteFunc(voters, func(s raft.Server) bool { return s.ID == next.ID })
 	}
 	if err != nil {
-		return &NotDone{Why: "the leadership was not handed over: " + err.Error(), Hint: "`raftboard status` shows the state of each voter", Cause: err}
+		return notDoneWith("the leadership was not handed over: "+err.Error(), err, hint.New("`{status}` shows the state of each voter"))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 )
 
 // levelSteps raises the feature level one at a time. A binary of level 2 stops at a level that it does not know
@@ -124,7 +125,7 @@ func checkLevel(cmd *boardpb.Command, cluster *boardpb.ClusterRecord) *boardpb.R
 		}
 	}
 	slices.Sort(names)
-	refusal.Hint = "the level rises by itself once all nodes are up and allow it: check `raftboard status`, then try again"
+	hint.Set(refusal, hint.New("the level rises by itself once all nodes are up and allow it: check `{status}`, then try again"))
 	if len(names) > 0 {
 		refusal.Hint = fmt.Sprintf("restart %s with the new binary and without --max-feature-level; the level then rises by itself",
 			strings.Join(names, ", "))

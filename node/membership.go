@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 )
 
 // Refused is an answer to a change of the membership that would not be right to make, with
@@ -21,8 +22,8 @@ type Refused struct{ Result *boardpb.Result }
 
 func (e *Refused) Error() string { return e.Result.GetMessage() }
 
-func refuse(code boardpb.Code, hint, format string, args ...any) error {
-	return &Refused{Result: &boardpb.Result{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint}}
+func refuse(code boardpb.Code, next *boardpb.Wording, format string, args ...any) error {
+	return &Refused{Result: hint.Set(&boardpb.Result{Code: code, Message: fmt.Sprintf(format, args...)}, next)}
 }
 
 // servers is raft's latest configuration.
@@ -59,7 +60,7 @@ func (n *Node) AddNode(ctx context.Context, node *boardpb.Node, nonvoter bool) e
 		return err
 	}
 	if node.GetId() == "" || !nodeName.MatchString(node.GetName()) {
-		return refuse(boardpb.Code_CODE_BAD_REQUEST, "", "a node needs an id and a name of a-z 0-9 . _ -, not %q", node.GetName())
+		return refuse(boardpb.Code_CODE_BAD_REQUEST, nil, "a node needs an id and a name of a-z 0-9 . _ -, not %q", node.GetName())
 	}
 	unlock, err := n.lockLevel(ctx)
 	if err != nil {
@@ -89,7 +90,7 @@ func (n *Node) UpdateNode(ctx context.Context, node *boardpb.Node) error {
 	}
 	rec := recordOf(n.fsm.View().Cluster(), node.GetId())
 	if rec == nil {
-		return refuse(boardpb.Code_CODE_NOT_FOUND, "", "node %s is not a member", node.GetId())
+		return refuse(boardpb.Code_CODE_NOT_FOUND, nil, "node %s is not a member", node.GetId())
 	}
 	unlock, err := n.lockLevel(ctx)
 	if err != nil {
@@ -109,21 +110,21 @@ func (n *Node) admits(node *boardpb.Node) error {
 	cluster := n.fsm.View().Cluster()
 	// A member may report less: its hold came too late, or its binary stops at the entry that raised the level.
 	if node.MaxLevel < cluster.GetLevel() && recordOf(cluster, node.Id) == nil {
-		return refuse(boardpb.Code_CODE_NOT_ACTIVE, "start it with a newer binary, and without --max-feature-level",
+		return refuse(boardpb.Code_CODE_NOT_ACTIVE, hint.New("start it with a newer binary, and without --max-feature-level"),
 			"the cluster is at feature level %d, node %s knows %d", cluster.GetLevel(), node.Name, node.MaxLevel)
 	}
 	for _, rec := range cluster.GetNodes() {
 		switch {
 		case rec.Id == node.Id && rec.Removed:
 			return refuse(boardpb.Code_CODE_FORBIDDEN,
-				"start it with an empty --data-dir: it gets a new id and joins as a new member",
+				hint.New("start it with an empty --data-dir: it gets a new id and joins as a new member"),
 				"node %s (%s) was removed from this cluster", node.Name, node.Id)
 		case rec.Id != node.Id && rec.Name == node.Name && rec.Removed:
-			return refuse(boardpb.Code_CODE_FORBIDDEN, "run `raftboard node add "+node.Name+"` if the name is to be used again",
+			return refuse(boardpb.Code_CODE_FORBIDDEN, hint.New("run `{node-add $name}` if the name is to be used again", node.Name),
 				"the name %s belonged to a node that was removed", node.Name)
 		case rec.Id != node.Id && rec.Name == node.Name:
 			return refuse(boardpb.Code_CODE_EXISTS,
-				"run `raftboard node remove "+rec.Id+"` if that node is gone, or choose another --node-name",
+				hint.New("run `{node-remove $id}` if that node is gone, or choose another --node-name", rec.Id),
 				"the name %s is held by node %s", node.Name, rec.Id)
 		}
 	}
@@ -158,11 +159,11 @@ func (n *Node) Readmit(ctx context.Context, name string) error {
 			continue
 		}
 		if !rec.Removed {
-			return refuse(boardpb.Code_CODE_EXISTS, "", "node %s is a member already", name)
+			return refuse(boardpb.Code_CODE_EXISTS, nil, "node %s is a member already", name)
 		}
 		return n.dropNode(ctx, "readmit-", rec.Id)
 	}
-	return refuse(boardpb.Code_CODE_NOT_FOUND, "a new name needs no readmission: start the node with --join",
+	return refuse(boardpb.Code_CODE_NOT_FOUND, hint.New("a new name needs no readmission: start the node with --join"),
 		"no node named %s was removed", name)
 }
 
@@ -180,7 +181,7 @@ func (n *Node) member(idOrName string) (*boardpb.Node, raft.Server, error) {
 	if s, ok := serverOf(servers, idOrName); ok {
 		return &boardpb.Node{Id: idOrName}, s, nil
 	}
-	return nil, raft.Server{}, refuse(boardpb.Code_CODE_NOT_FOUND, "see `raftboard node list`", "no member has the id or name %q", idOrName)
+	return nil, raft.Server{}, refuse(boardpb.Code_CODE_NOT_FOUND, hint.New("see `{node-list}`"), "no member has the id or name %q", idOrName)
 }
 
 // Promote makes a non-voter a voter, once it has caught up.
@@ -193,7 +194,7 @@ func (n *Node) Promote(ctx context.Context, idOrName string) error {
 		return err
 	}
 	if !n.alive(s.ID) || !n.caughtUp(s.ID) {
-		return refuse(boardpb.Code_CODE_WRONG_STATE, "wait until `raftboard node list` shows it near the leader's log",
+		return refuse(boardpb.Code_CODE_WRONG_STATE, hint.New("wait until `{node-list}` shows it near the leader's log"),
 			"node %s has not caught up", rec.Name)
 	}
 	if err := n.configure(ctx, func() raft.IndexFuture { return n.raft.AddVoter(s.ID, s.Address, 0, left(ctx)) }); err != nil {
@@ -295,7 +296,7 @@ func (n *Node) mayLose(ctx context.Context, rec *boardpb.Node, id raft.ServerID,
 	peers, _ := n.otherVoters()
 	voters := len(peers) // all but one remain
 	if voters == 0 {
-		return refuse(boardpb.Code_CODE_WRONG_STATE, "add another voter first", "cannot %s %s: it is the only voter", verb, rec.Name)
+		return refuse(boardpb.Code_CODE_WRONG_STATE, hint.New("add another voter first"), "cannot %s %s: it is the only voter", verb, rec.Name)
 	}
 	peers = slices.DeleteFunc(peers, func(s raft.Server) bool { return s.ID == id })
 	spare := (voters - 1) / 2
@@ -308,7 +309,7 @@ func (n *Node) mayLose(ctx context.Context, rec *boardpb.Node, id raft.ServerID,
 	}
 	dead := string(silent[0].ID)
 	return refuse(boardpb.Code_CODE_WRONG_STATE,
-		fmt.Sprintf("`raftboard status` shows which nodes answer; bring node %s back, or remove it first: `raftboard node remove %s`", n.nameOf(dead), dead),
+		hint.New("`{status}` shows which nodes answer; bring node $name back, or remove it first: `{node-remove $id}`", n.nameOf(dead), dead),
 		"cannot %s %s: %d of the %d other voters answer, which is no majority", verb, rec.Name, voters-len(silent), voters)
 }
 

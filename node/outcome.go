@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 )
 
 // NotDone says that a command was definitely not proposed: it may be repeated anywhere.
@@ -19,6 +20,12 @@ type NotDone struct {
 	Term       uint64        // the term in which that leader was seen
 	RetryAfter time.Duration // 0: the caller's own backoff
 	Cause      error         // what the library or the context said, for errors.Is; may be nil
+
+	wording *boardpb.Wording // Hint as data, if it names an action
+}
+
+func notDoneWith(why string, cause error, next *boardpb.Wording) *NotDone {
+	return &NotDone{Why: why, Cause: cause, Hint: hint.Shell(next), wording: next}
 }
 
 func (e *NotDone) Error() string { return "not done: " + e.Why }
@@ -29,7 +36,7 @@ func (e *NotDone) Unwrap() error { return e.Cause }
 func (e *NotDone) Result() *boardpb.Result {
 	return &boardpb.Result{
 		Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_NO,
-		Message: e.Why, Hint: e.Hint, RetryAfterMs: e.RetryAfter.Milliseconds(),
+		Message: e.Why, Hint: e.Hint, HintWording: e.wording, RetryAfterMs: e.RetryAfter.Milliseconds(),
 	}
 }
 

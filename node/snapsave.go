@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/hashicorp/raft"
+
+	"raftboard/internal/hint"
 )
 
 const unappliedHint = "try again, or at another node; if the majority is lost for good, see raftboard recover --help"
@@ -15,8 +17,8 @@ const unappliedHint = "try again, or at another node; if the majority is lost fo
 func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint64, err error) {
 	if low := n.space.low.Load(); low != nil { // a snapshot that fills the disk would end the node
 		if free, err := n.stores.Free(); err == nil && free < 2*n.View().StateBytes()+bytesPerMiB {
-			return nil, 0, 0, &NotDone{Why: "a snapshot may not fit: " + (*low).Error(), Cause: *low,
-				Hint: "take it at another node with --node, or use raftboard board snapshot, which needs no space on the node"}
+			return nil, 0, 0, notDoneWith("a snapshot may not fit: "+(*low).Error(), *low,
+				hint.New("take it at another node with --node, or use {board-snapshot}, which needs no space on the node"))
 		}
 	}
 	future := n.raft.Snapshot()

@@ -14,7 +14,7 @@ const (
 )
 
 // hintArchive says how to free the room that messages take.
-const hintArchive = "summarize old messages with raftboard transcript digest, then free them with raftboard transcript archive FILE"
+const hintArchive = "summarize old messages with {transcript-digest}, then free them with {transcript-archive}"
 
 // Removals is a Board or a Txn.
 type Removals interface {
@@ -68,12 +68,11 @@ func explainArchive(r *boardpb.Result) {
 	_, isMessage := state.MessageOf(r.Key)
 	switch {
 	case r.Code == boardpb.Code_CODE_COMPACTED && r.Field == fieldArchived:
-		digest := state.MessageKey(r.Version)
-		r.Message = fmt.Sprintf("%s was archived, and the digest %s stands for it", r.Key, digest)
-		r.Hint = fmt.Sprintf("read the digest with raftboard transcript resolve %d --raw; to answer or correct it, post a new message with --cite %s", r.Version, digest)
+		r.Message = fmt.Sprintf("%s was archived, and the digest %s stands for it", r.Key, state.MessageKey(r.Version))
+		r.Hint = "read the digest with {transcript-resolve $version}; to answer or correct it, post a new message with {with-cite msg:$version}"
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldArchiveStep:
 		r.Message = "this step does not match the digested messages on the board, so it freed nothing"
-		r.Hint = "keep what you saved, and run raftboard transcript archive again with a new file"
+		r.Hint = "keep what you saved, and run {transcript-archive-again} again with a new file"
 	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && isMessage:
 		r.Hint = hintArchive + "; or " + r.Hint
 	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && r.Field != boardpb.FieldMemoryBudget:

@@ -9,8 +9,8 @@ import (
 )
 
 // hintBudget names the ways to make room in the cluster.
-const hintBudget = "raftboard status shows which boards use it; save what you need, then remove finished items with raftboard purge '**' --state done, " +
-	"drop earlier versions with raftboard board compact --before REV, or delete a board; an operator can raise it with raftboard node settings memory_budget=SIZE"
+const hintBudget = "{status} shows which boards use it; save what you need, then remove finished items with {purge-done '**'}, " +
+	"drop earlier versions with {board-compact REV}, or delete a board; an operator can raise it with {memory-budget}"
 
 // overBudget refuses what would take the cluster to so much memory.
 func overBudget(c *boardpb.ClusterRecord, key string, memory uint64) *boardpb.Result {

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // constant: the operation invalidate.
@@ -153,9 +154,9 @@ func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result)
 }
 
 func tooOld(ref state.Ref, oldest uint64) *boardpb.Result {
-	return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: ref.Key, Got: ref.Number, Version: oldest,
-		Message: fmt.Sprintf("version %d of %s is no longer kept; the oldest that is: %d", ref.Number, ref.Key, oldest),
-		Hint:    "what cites it is still there: raftboard trace of a newer version"}
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: ref.Key, Got: ref.Number, Version: oldest,
+		Message: fmt.Sprintf("version %d of %s is no longer kept; the oldest that is: %d", ref.Number, ref.Key, oldest)},
+		hint.New("what cites it is still there: {trace} of a newer version"))
 }
 
 func mayInvalidate(a *boardpb.Actor, e *boardpb.Entry) bool {

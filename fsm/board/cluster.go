@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // constant: the operations on the cluster's own record.
@@ -79,15 +80,15 @@ func putNode(s *state.State, _ *boardpb.Command, o *boardpb.NodePut) *boardpb.Re
 				Message: fmt.Sprintf("node %s (%s) was removed; its data directory can't come back", other.Name, other.Id),
 				Hint:    "move the directory away and join as a new node"}
 		case other.Id != n.Id && other.Name == n.Name:
-			return &boardpb.Result{Code: boardpb.Code_CODE_EXISTS, Field: "node " + n.Name, Holder: other.Id,
-				Message: fmt.Sprintf("the name %s belongs to node %s", n.Name, other.Id),
-				Hint:    "raftboard node remove " + other.Id}
+			return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_EXISTS, Field: "node " + n.Name, Holder: other.Id,
+				Message: fmt.Sprintf("the name %s belongs to node %s", n.Name, other.Id)},
+				hint.New("{node-remove $id}", other.Id))
 		}
 	}
 	at, found := slices.BinarySearchFunc(nodes, n.Id, func(o *boardpb.Node, id string) int { return cmp.Compare(o.Id, id) })
 	if !found && len(nodes) >= state.MaxNodes {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "full", Key: "cluster",
-			Message: fmt.Sprintf("%d nodes are remembered, at most %d", len(nodes), state.MaxNodes), Hint: "forget removed ones: raftboard node add NAME"}
+		return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "full", Key: "cluster",
+			Message: fmt.Sprintf("%d nodes are remembered, at most %d", len(nodes), state.MaxNodes)}, hint.New("forget removed ones: {node-add NAME}"))
 	}
 	next := slices.Clone(nodes)
 	if found {

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // constant: the operations on credentials.
@@ -42,9 +43,9 @@ func CredentialPut(s *state.State, c *boardpb.Command, o *boardpb.CredentialPut)
 	if len(all) > state.MaxCredentials {
 		old := oldestEnded(s.Cluster(), all)
 		if old < 0 {
-			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "full", Key: "cluster",
-				Message: fmt.Sprintf("%d credentials hold, and there are at most that many", state.MaxCredentials),
-				Hint:    "revoke one that raftboard token list shows: raftboard token revoke ID"}
+			return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Field: "full", Key: "cluster",
+				Message: fmt.Sprintf("%d credentials hold, and there are at most that many", state.MaxCredentials)},
+				hint.New("revoke one that {token-list} shows: {token-revoke}"))
 		}
 		all = slices.Delete(all, old, old+1)
 	}
@@ -156,9 +157,9 @@ func Holds(cluster *boardpb.ClusterRecord, a *boardpb.Actor) *boardpb.Result {
 }
 
 func noLonger(a *boardpb.Actor) *boardpb.Result {
-	return &boardpb.Result{Code: boardpb.Code_CODE_UNAUTHENTICATED, Field: "credential",
-		Message: fmt.Sprintf("the credential %s was revoked, or has expired", a.Credential),
-		Hint:    "ask an operator for another one: raftboard token create"}
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_UNAUTHENTICATED, Field: "credential",
+		Message: fmt.Sprintf("the credential %s was revoked, or has expired", a.Credential)},
+		hint.New("ask an operator for another one: {token-create}"))
 }
 
 // refusedSince tells that the caller of a claim that waits would not be let in any more. A token that was
@@ -186,9 +187,9 @@ func refusedSince(x *state.Txn, w *boardpb.Wait) *boardpb.Result {
 }
 
 func outOfScope(c *boardpb.Credential, what string) *boardpb.Result {
-	return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "scope",
-		Message: fmt.Sprintf("the credential %s of %s does not reach %s", c.Id, c.Principal, what),
-		Hint:    "it reaches " + reaches(c) + "; an operator makes others: raftboard token create"}
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "scope",
+		Message: fmt.Sprintf("the credential %s of %s does not reach %s", c.Id, c.Principal, what)},
+		hint.New("it reaches $scope; an operator makes others: {token-create}", reaches(c)))
 }
 
 // reaches is for its holder, who may not list credentials and has to name a pattern within it.

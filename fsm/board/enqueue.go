@@ -261,10 +261,10 @@ const (
 func explainQueue(r *boardpb.Result) (message, hint string) {
 	switch {
 	case r.Field == fieldPosted && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
-		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: raftboard why " + r.Key
+		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: {why $key}"
 	case r.Field == fieldNoItem && r.Outcome == boardpb.Outcome_OUTCOME_HELD:
 		return fmt.Sprintf("%s cannot be posted while %s holds it by name", r.Key, r.Holder),
-			"post again when it is released, or choose another key; raftboard why " + r.Key + " shows the lease"
+			"post again when it is released, or choose another key; {why $key} shows the lease"
 	case r.Field == fieldInput && r.Code == boardpb.Code_CODE_COMPACTED:
 		return fmt.Sprintf("%s cannot be reopened, because the board no longer has its input", r.Key),
 			"post the item again with its original value, which restores the input, and then reopen it"
@@ -272,7 +272,7 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need the result that it holds: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"
 	case r.Field == fieldNeeds && r.Code == boardpb.Code_CODE_NOT_FOUND:
-		return fmt.Sprintf("the prerequisite %s is not an item on this board", r.Key), "check its key, or post it first: raftboard post " + r.Key + " VALUE"
+		return fmt.Sprintf("the prerequisite %s is not an item on this board", r.Key), "check its key, or post it first: {post $key}"
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_TOO_LARGE:
 		return fmt.Sprintf("%d unfinished items need %s already, which is the limit", r.Got, r.Key),
 			"post the rest when some of them are done, or let the rest need an item in between"
@@ -281,7 +281,7 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 			"finish or delete those items first"
 	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED:
 		return fmt.Sprintf("%s is blocked until its prerequisites are done: %s", r.Key, SomeOf(r.Missing, r.Got)),
-			"take other work, or see how they stand: raftboard why " + r.Key
+			"take other work, or see how they stand: {why $key}"
 	}
 	return "", ""
 }

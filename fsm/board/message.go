@@ -146,14 +146,11 @@ func blank(s string) bool {
 func explainShown(r *boardpb.Result) (message, hint string) {
 	switch r.Code {
 	case boardpb.Code_CODE_NOT_INITIALIZED:
-		what, flags := "desk "+r.Field, ""
-		if r.Field != state.DeskOf("") {
-			flags = " --desk " + r.Field
+		what := "desk " + r.Field
+		if _, is := state.MessageOf(r.Key); is {
+			what = "what was said under " + r.Key
 		}
-		if thread, is := state.MessageOf(r.Key); is {
-			what, flags = "what was said under "+r.Key, fmt.Sprintf("%s --thread %d", flags, thread)
-		}
-		return fmt.Sprintf("you were not yet shown %s", what), "read it and mark it as shown: raftboard transcript show --accept" + flags
+		return fmt.Sprintf("you were not yet shown %s", what), "read it and mark it as shown: {transcript-begin $desk $thread}"
 	case boardpb.Code_CODE_WATERMARK_REGRESSION:
 		return fmt.Sprintf("you were shown the conversation up to %s, and this ends at %s", state.MessageKey(r.Limit), state.MessageKey(r.Got)), "ask without before, or for a later message"
 	case boardpb.Code_CODE_DIGEST_EMPTY:
@@ -165,11 +162,11 @@ func explainShown(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_PRESENT_SET_OVERFLOW:
 		return fmt.Sprintf("%d messages that are known behind a watermark, at most %d", r.Got, r.Limit), "commit a delta first: it takes up what is known"
 	}
-	return fmt.Sprintf("%d conversations of one participant, at most %d", r.Got, r.Limit), "drop one that is over: raftboard transcript state --drop"
+	return fmt.Sprintf("%d conversations of one participant, at most %d", r.Got, r.Limit), "drop one that is over: {transcript-drop}"
 }
 
 func explainParent(r *boardpb.Result) (message, hint string) {
-	return fmt.Sprintf("%s is no earlier message of that desk that can be answered", state.MessageKey(r.Got)), "see what was said there: raftboard transcript show"
+	return fmt.Sprintf("%s is no earlier message of that desk that can be answered", state.MessageKey(r.Got)), "see what was said there: {transcript-show}"
 }
 
 // ResolveCites turns what a record cites into the form it is stored in, or answers not_found.

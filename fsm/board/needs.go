@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // leaseSource is a Txn or a Board.
@@ -117,11 +118,11 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
 	for _, key := range unmetNeeds(b, l, whyWaiting) {
 		need := b.Lease(key)
-		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Command: "raftboard why " + key})
+		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Wording: hint.New("{why $key}", key)})
 	}
 	if cause := newStuckFinder(b).cause(l); cause != nil {
 		rows = append(rows, WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked",
-			Command: "raftboard unpark " + cause.Key})
+			Wording: hint.New("{unpark $key}", cause.Key)})
 	}
 	return rows
 }

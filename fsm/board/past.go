@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // AsOf is the board as it was right after the commit rev, or as it is if rev is 0. Get,
@@ -41,7 +42,7 @@ func compactedExecution(execution, key string, lack uint64) *boardpb.Result {
 		Message: fmt.Sprintf("the history of %s no longer reaches back to execution %+q", key, clip(execution)),
 		Hint:    "read other keys by name or with a narrower pattern, or read a later execution; the setting history_versions keeps more from now on"}
 	if _, phase := state.PhaseOf(key); phase {
-		r.Hint = "read other phases by name, or a later execution from raftboard execution list; raftboard phase export saves phases for good"
+		hint.Set(r, hint.New("read other phases by name, or a later execution from {execution-list}; {phase-export} saves phases for good"))
 	}
 	return r
 }

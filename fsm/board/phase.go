@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // The cases of `not_ready` of a phase, and of what its data may be, in Result.Field.
@@ -215,7 +216,7 @@ func checkPhaseResolve(o *boardpb.PhaseResolve) *boardpb.Result {
 func checkPhaseSettle(o *boardpb.PhaseSettle) *boardpb.Result {
 	switch {
 	case o.Conflict == "" || len(o.Conflict) > state.MaxOpaque:
-		return bad("conflict", "name one: raftboard phase conflicts")
+		return hint.Set(bad("conflict", "name one"), hint.New("{phase-conflicts} shows the open conflicts and their ids"))
 	case o.KeepCurrent == (len(o.Data) > 0):
 		return bad("data", "say what the keys shall be, or keep_current")
 	case o.KeepCurrent:
@@ -230,11 +231,11 @@ func explainPhaseState(r *boardpb.Result) (message, hint string) {
 	case FieldNoConflict:
 		return fmt.Sprintf("nothing of it overlaps with what others changed in %s", r.Key), "resolve it with the strategy merge, or write it"
 	case FieldDecided:
-		return fmt.Sprintf("the conflict of %s was decided already, by %s", r.Key, r.Holder), "see how: raftboard phase conflicts --decided"
+		return fmt.Sprintf("the conflict of %s was decided already, by %s", r.Key, r.Holder), "see how: {phase-conflicts-decided}"
 	case FieldConflicts:
-		return fmt.Sprintf("%d conflicts of phases of this board wait for a supervisor", r.Limit), "a supervisor decides them: raftboard phase conflicts"
+		return fmt.Sprintf("%d conflicts of phases of this board wait for a supervisor", r.Limit), "a supervisor decides them: {phase-conflicts}"
 	}
-	return fmt.Sprintf("%s is %s, which does not allow this", r.Key, r.Field), "look at it first: raftboard phase list"
+	return fmt.Sprintf("%s is %s, which does not allow this", r.Key, r.Field), "look at it first: {phase-list}"
 }
 
 // Took tells whether a command was done: with the outcome ok or pending, or with escalated or cancelled
@@ -258,7 +259,7 @@ func explainEscalated(r *boardpb.Result) (message, hint string) {
 		keys = someKeys(r.Overlap)
 	}
 	return fmt.Sprintf("%s of %s wait for a supervisor, in conflict %s; the data is as it was", keys, r.Key, r.Field),
-		"work on the other keys; the phase can be completed once a supervisor decides with: raftboard phase settle " + r.Field
+		"work on the other keys; the phase can be completed once a supervisor decides with: {phase-settle $field}"
 }
 
 func checkInputs(inputs []*boardpb.PhaseInput) *boardpb.Result {
@@ -304,9 +305,9 @@ func explainOverlap(r *boardpb.Result) (message, hint string) {
 
 func explainSchema(r *boardpb.Result) (message, hint string) {
 	if r.Field == FieldPhases {
-		return fmt.Sprintf("%d phases, at most %d on a board", r.Got, r.Limit), "reuse the phases with raftboard execution begin ID --fresh-phases, or use another board"
+		return fmt.Sprintf("%d phases, at most %d on a board", r.Got, r.Limit), "reuse the phases with {execution-afresh}, or use another board"
 	}
-	return fmt.Sprintf("key %q is not what %s expects there", clip(r.Field), r.Key), "see what it expects: raftboard phase list -o json"
+	return fmt.Sprintf("key %q is not what %s expects there", clip(r.Field), r.Key), "see what it expects: {phase-definitions}"
 }
 
 // DescribePhase puts the current data of a phase into an answer.

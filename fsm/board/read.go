@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // The bounds of one answer. Every read that could be larger answers a page and says how
@@ -62,8 +63,8 @@ func Marks(b *state.Board, entries ...*boardpb.Entry) (marks []*boardpb.Mark) {
 // missing is the answer for a key without a value. A deleted key still has a version: who
 // writes it again names that one, or none (SPEC KV-1, KV-3).
 func missing(b *state.Board, key string, k *state.Key, lease *boardpb.Lease) *boardpb.Result {
-	r := &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key,
-		Message: fmt.Sprintf("%s was never written", key), Hint: "raftboard list shows what is there"}
+	r := hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key,
+		Message: fmt.Sprintf("%s was never written", key)}, hint.New("{list} shows what is there"))
 	if mayBePurged(b) {
 		r.Message = fmt.Sprintf("%s was never written, or it was purged or deleted long ago", key)
 	}

@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // constant: the operations of a restore.
@@ -109,8 +110,8 @@ func buildRestored(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) 
 			return overBudget(s.Cluster(), "", over.Memory)
 		}
 		if errors.Is(err, state.ErrLevel) {
-			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err),
-				Hint: "upgrade all nodes first; raftboard status shows which ones hold the level back"}
+			return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err)},
+				hint.New("upgrade all nodes first; {status} shows which ones hold the level back"))
 		}
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest",
 			Message: fmt.Sprintf("the parts are not board %s at rev %d: %v", o.Name, o.Rev, err), Hint: "begin the restore again, from a file that is whole"}

@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // Numbers are what a board's users look at to see how a run goes.
@@ -22,6 +23,7 @@ type Numbers struct {
 	Spaces              []SpaceNumbers      // in the order of the table
 	ReadPairs           []*boardpb.ReadPair // those that read most first
 	Advice              []string
+	AdviceWordings      []*boardpb.Wording // each line of Advice as data
 }
 
 const (
@@ -55,21 +57,24 @@ func Stats(b *state.Board) *Numbers {
 	n.Spaces = spaces(b)
 	n.ReadPairs = b.ReadPairs()
 	n.ReadPairs = n.ReadPairs[:min(len(n.ReadPairs), pairsShown)]
-	n.Advice = slices.Concat(adviseRoom(head), advise(b, n.Spaces), adviseReaders(b), adviseOmitted(n))
+	n.AdviceWordings = slices.Concat(AdviseRoom(head.GetSettings(), n.LiveBytes), advise(b, n.Spaces), adviseReaders(b), adviseOmitted(n))
+	for _, w := range n.AdviceWordings {
+		n.Advice = append(n.Advice, hint.Shell(w))
+	}
 	return n
 }
 
 // adviseOmitted says which lists of the statistics were cut at their limit.
-func adviseOmitted(n *Numbers) (out []string) {
+func adviseOmitted(n *Numbers) (out []*boardpb.Wording) {
 	if all := n.Counters.GetPersistentConflicts(); len(n.PersistentConflicts) == conflictsShown && all > conflictsShown {
-		out = append(out, fmt.Sprintf("only the newest %d of %d persistent conflicts are listed; the board's events have earlier ones", conflictsShown, all))
+		out = append(out, hint.New("only the newest $shown of $all persistent conflicts are listed; the board's events have earlier ones", conflictsShown, all))
 	}
 	var listed uint64
 	for _, pair := range n.ReadPairs {
 		listed += pair.Count
 	}
 	if all := n.Counters.GetCrossReads(); len(n.ReadPairs) == pairsShown && listed < all {
-		out = append(out, fmt.Sprintf("the listed pairs of reader and author cover %d of %d reads; raftboard who-read KEY lists the readers of a key", listed, all))
+		out = append(out, hint.New("the listed pairs of reader and author cover $listed of $all reads; {who-read KEY} lists the readers of a key", listed, all))
 	}
 	return out
 }
@@ -122,25 +127,26 @@ func spaces(b *state.Board) (out []SpaceNumbers) {
 // NearlyFullPercent is the share of its cap from which stats and status warn about a board.
 const NearlyFullPercent = 80
 
-func adviseRoom(head *boardpb.BoardHead) []string {
-	limit := cmp.Or(head.GetSettings().GetMaxBoardBytes(), state.DefaultBoardBytes)
-	if percent := 100 * head.GetLiveBytes() / limit; percent >= NearlyFullPercent {
-		return []string{fmt.Sprintf("the board is %d %% full: %s", percent, hintFull)}
+// AdviseRoom is the advice of Stats for a board that is nearly full, or nil.
+func AdviseRoom(settings *boardpb.BoardSettings, liveBytes uint64) []*boardpb.Wording {
+	limit := cmp.Or(settings.GetMaxBoardBytes(), state.DefaultBoardBytes)
+	if percent := 100 * liveBytes / limit; percent >= NearlyFullPercent {
+		return []*boardpb.Wording{hint.New("the board is $percent % full: "+hintFull, percent)}
 	}
 	return nil
 }
 
 // advise reads the numbers as SPEC §2.8 does: many reclaims mean leases too short or workers
 // dying, and whether an old holder was heard from afterwards tells which.
-func advise(b *state.Board, all []SpaceNumbers) (out []string) {
+func advise(b *state.Board, all []SpaceNumbers) (out []*boardpb.Wording) {
 	for _, n := range all {
 		u := n.Usage
 		if u.Expiries >= 5 && u.Expiries*10 >= u.Expiries+n.Samples {
 			if u.Heard*2 >= u.Expiries {
-				out = append(out, fmt.Sprintf("%s: %d leases expired, and %d of their holders were heard from afterwards: leases are too short, claim for longer%s",
+				out = append(out, hint.New("$pattern: $expired leases expired, and $heard of their holders were heard from afterwards: leases are too short, claim for longer$times",
 					u.Pattern, u.Expiries, u.Heard, workText(n)))
 			} else {
-				out = append(out, fmt.Sprintf("%s: %d leases expired, and %d of their holders were heard from afterwards: workers are dying, look at them",
+				out = append(out, hint.New("$pattern: $expired leases expired, and $heard of their holders were heard from afterwards: workers are dying, look at them",
 					u.Pattern, u.Expiries, u.Heard))
 			}
 		}
@@ -148,7 +154,7 @@ func advise(b *state.Board, all []SpaceNumbers) (out []string) {
 			continue
 		}
 		if writes := written(b, u.Pattern) + u.Conflicts; u.Conflicts*5 >= writes {
-			out = append(out, fmt.Sprintf("%s is contended: %d of %d writes met a conflict: give each worker keys of its own, or append",
+			out = append(out, hint.New("$pattern is contended: $conflicts of $all writes met a conflict: give each worker keys of its own, or append",
 				u.Pattern, u.Conflicts, writes))
 		}
 	}
@@ -157,16 +163,16 @@ func advise(b *state.Board, all []SpaceNumbers) (out []string) {
 
 // adviseReaders says when nobody reads what others write: then no board is needed. It says so
 // only if no receipt was lost (SPEC F-26).
-func adviseReaders(b *state.Board) []string {
+func adviseReaders(b *state.Board) []*boardpb.Wording {
 	c := b.Head().GetCounters()
 	writes := c.GetSets() + c.GetAppends() + c.GetCompletes()
 	switch {
 	case c.GetCrossReads() > 0, writes < readersMissedWrites, b.Authors() < 2, b.Wall()-b.Head().GetCreatedWallMs() < readersMissedMs:
 		return nil
 	case c.GetReadsDropped() > 0:
-		return []string{fmt.Sprintf("whether anybody reads what others write is not known: the receipts of %d reads were lost", c.GetReadsDropped())}
+		return []*boardpb.Wording{hint.New("whether anybody reads what others write is not known: the receipts of $lost reads were lost", c.GetReadsDropped())}
 	}
-	return []string{fmt.Sprintf("nobody reads anybody: %d writes by %d principals, and no read of what another wrote: this work needs no board",
+	return []*boardpb.Wording{hint.New("nobody reads anybody: $writes writes by $authors principals, and no read of what another wrote: this work needs no board",
 		writes, b.Authors())}
 }
 

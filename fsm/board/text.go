@@ -7,11 +7,14 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // Explain fills in what a Result says in words, from its fields alone: a remembered
 // result has no words, and must say the same when it is given again. Texts to others
 // never hold what an agent wrote (SPEC F-16): keys, names and numbers only.
+//
+// The functions that it calls give the hint as a template of package hint, with the arguments of hintArgument.
 func Explain(r *boardpb.Result) *boardpb.Result {
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && strings.HasPrefix(r.Field, FieldUncounted) {
 		explainUncounted(r)
@@ -26,15 +29,43 @@ func Explain(r *boardpb.Result) *boardpb.Result {
 	default:
 		r.Message, r.Hint = explainOutcome(r)
 	}
-	if id, phase := state.PhaseOf(r.Key); phase {
-		explainPhase(r, id)
+	if _, phase := state.PhaseOf(r.Key); phase {
+		explainPhase(r)
 	}
 	explainArchive(r)
+	if strings.Contains(r.Hint, "{") { // the frequent refusals name no action
+		hint.Set(r, hint.Fill(r.Hint, func(name string) string { return hintArgument(r, name) }))
+	}
 	r.Message += lostLeaseText(r)
 	if n := len(r.InTheWay); n > 0 {
 		r.Message += fmt.Sprintf("; nothing was claimed, %d in the way: %s", n, strings.Join(r.InTheWay[:min(n, namedInText)], ", "))
 	}
 	return r
+}
+
+func hintArgument(r *boardpb.Result, name string) string {
+	switch name {
+	case "$key":
+		return r.Key
+	case "$field":
+		return r.Field
+	case "$version":
+		return fmt.Sprint(r.Version)
+	case "$phase":
+		id, _ := state.PhaseOf(r.Key)
+		return id
+	case "$desk": // empty for the default one
+		if r.Field == state.DeskOf("") {
+			return ""
+		}
+		return r.Field
+	case "$thread":
+		if thread, is := state.MessageOf(r.Key); is {
+			return fmt.Sprint(thread)
+		}
+		return ""
+	}
+	return name
 }
 
 // KeptByGrace describes a lease whose time is up and that nobody else can take yet.
@@ -96,7 +127,7 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 			message += fmt.Sprintf(", %d blocked", c.Blocked)
 		}
 		if c.Parked > 0 && c.Held+c.Delayed == 0 {
-			return message, "parked items do not come back by themselves; raftboard claims --parked says why they are parked"
+			return message, "parked items do not come back by themselves; {claims-parked} says why they are parked"
 		}
 		return message, "try again later; items that expire, fail or are released come back"
 	}
@@ -178,12 +209,12 @@ func explainCode(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_FORBIDDEN:
 		return explainForbidden(r)
 	case boardpb.Code_CODE_UNDECLARED_NAMESPACE:
-		return fmt.Sprintf("%s matches no declared namespace", r.Key), "see the table: raftboard schema"
+		return fmt.Sprintf("%s matches no declared namespace", r.Key), "see the table: {schema}"
 	case boardpb.Code_CODE_WRONG_MODE:
 		if strings.HasPrefix(r.Field, surfaceLead) {
 			return "this board is " + r.Field, "take another board; an operator changes it in the settings"
 		}
-		return fmt.Sprintf("namespace %s does not take this operation: it is %s", r.Namespace, r.Field), "retrying can never succeed; see: raftboard schema"
+		return fmt.Sprintf("namespace %s does not take this operation: it is %s", r.Namespace, r.Field), "retrying can never succeed; see: {schema}"
 	case boardpb.Code_CODE_LIMIT_SCHEMA:
 		return explainSchema(r)
 	case boardpb.Code_CODE_WRONG_STATE:
@@ -194,12 +225,12 @@ func explainCode(r *boardpb.Result) (message, hint string) {
 			return fmt.Sprintf("the new table would leave %d stored keys without their namespace or mode, %s first", r.Got, r.Key),
 				"delete them first, or keep their namespace in the table"
 		}
-		return fmt.Sprintf("%s is %s, which does not allow this", r.Key, r.Field), "look at it first: raftboard claims"
+		return fmt.Sprintf("%s is %s, which does not allow this", r.Key, r.Field), "look at it first: {claims}"
 	case boardpb.Code_CODE_TOO_LARGE:
 		if r.Field == fieldData {
 			return fmt.Sprintf("%s would have %d bytes of data, at most %d", r.Key, r.Got, r.Limit), "delete keys that nobody needs, or store references"
 		}
-		return fmt.Sprintf("a value of %d bytes, the limit is %d (setting max_value_bytes)", r.Got, r.Limit), "store a reference, or raise the setting: raftboard board settings"
+		return fmt.Sprintf("a value of %d bytes, the limit is %d (setting max_value_bytes)", r.Got, r.Limit), "store a reference, or raise the setting: {board-settings}"
 	case boardpb.Code_CODE_RESET:
 		return fmt.Sprintf("this board is another incarnation (%s, at rev %d): what you know of its numbers does not hold", r.Incarnation, r.Rev), "start again from a fresh read or a watch from a snapshot"
 	case boardpb.Code_CODE_BAD_REQUEST:
@@ -220,13 +251,13 @@ func explainCode(r *boardpb.Result) (message, hint string) {
 		case "at_rev", "before_rev", "max_changes": // of commands of the cluster
 			return fmt.Sprintf("%s: %d is too much, at most %d", r.Field, r.Got, r.Limit), "name less"
 		}
-		return fmt.Sprintf("%s: not taken here", r.Field), "see the table: raftboard schema"
+		return fmt.Sprintf("%s: not taken here", r.Field), "see the table: {schema}"
 	}
 	return explainIdentity(r)
 }
 
 // hintFull names the ways to make room on a board.
-const hintFull = "save what you need, then remove finished items with raftboard purge '**' --state done; or delete keys, or raise max_board_bytes with raftboard board settings"
+const hintFull = "save what you need, then remove finished items with {purge-done '**'}; or delete keys, or raise max_board_bytes with {board-settings}"
 
 const fieldGeneration = "generation"
 
@@ -260,9 +291,9 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 			return fmt.Sprintf("%s was not found", strings.TrimPrefix(r.Key, "file:")), "view " + state.FilesRoot + ": it lists the files there are"
 		}
 		if strings.HasPrefix(r.Field, "credential ") {
-			return r.Field + " was not found", "it goes by its ID, not its name: raftboard token list"
+			return r.Field + " was not found", "it goes by its ID, not its name: {token-list}"
 		}
-		return fmt.Sprintf("%s was not found", cmp.Or(r.Key, r.Loop, r.Field, "it")), "raftboard list shows what is there"
+		return fmt.Sprintf("%s was not found", cmp.Or(r.Key, r.Loop, r.Field, "it")), "{list} shows what is there"
 	case boardpb.Code_CODE_EXISTS:
 		return fmt.Sprintf("%s exists already", cmp.Or(r.Key, r.Field, "it")), "choose another name"
 	case boardpb.Code_CODE_EXPIRED_REQUEST:
@@ -286,14 +317,14 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 		return explainCompacted(r)
 	case boardpb.Code_CODE_STOPPING:
 		return fmt.Sprintf("board %s was closed at rev %d: it can be read, and takes no writes", r.Field, r.Limit),
-			"go on in a copy: raftboard board fork " + r.Field + " NEWNAME"
+			"go on in a copy: {board-fork $field}"
 	case boardpb.Code_CODE_LIMIT_BOARDS:
-		return fmt.Sprintf("the cluster has %d boards, which is the limit", r.Limit), "delete one that is no longer needed: raftboard board delete NAME"
+		return fmt.Sprintf("the cluster has %d boards, which is the limit", r.Limit), "delete one that is no longer needed: {board-delete NAME}"
 	case boardpb.Code_CODE_LIMIT_TXN, boardpb.Code_CODE_LIMIT_NAMESPACES,
 		boardpb.Code_CODE_LIMIT_CITES:
 		return fmt.Sprintf("%s: %d, at most %d", CodeName(r.Code), r.Got, r.Limit), "use fewer"
 	case boardpb.Code_CODE_LIMIT_LOOPS:
-		return fmt.Sprintf("the board has %d loops, which is the limit", r.Got), "try again when some have ended, or close one: raftboard loop close LOOP"
+		return fmt.Sprintf("the board has %d loops, which is the limit", r.Got), "try again when some have ended, or close one: {loop-close LOOP}"
 	case boardpb.Code_CODE_LIMIT_WAITS:
 		if r.Field == "watch" {
 			return fmt.Sprintf("the waits of this board would watch %d patterns, at most %d", r.Got, r.Limit), "watch fewer, or one that is wider"

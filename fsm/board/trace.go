@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // The bounds of a trace: rows of a page, and how many records are looked through each way.
@@ -30,7 +31,7 @@ func TraceOf(b *state.Board, text string, limit, after uint32) (
 	e *boardpb.Entry, rows []TraceRow, next uint32, truncated bool, r *boardpb.Result) {
 	ref, r := parseRef("ref", text)
 	if r == nil && ref.Kind != state.RefKey && ref.Kind != state.RefMessage && ref.Kind != state.RefFile {
-		r = bad("ref", "name a version of a key; raftboard claims shows who holds a lease, raftboard phase audit what a phase went through")
+		r = hint.Set(bad("ref", "name a version of a key"), hint.New("{claims} shows who holds a lease, {phase-audit} what a phase went through"))
 	}
 	if r != nil {
 		return nil, nil, 0, false, r

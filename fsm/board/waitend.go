@@ -73,7 +73,7 @@ const fieldAwaited = "awaited"
 
 func explainAwaited(r *boardpb.Result) (message, hint string) {
 	return fmt.Sprintf("%s was deleted while this claim waited for it; nothing was claimed", r.Key),
-		"take other work, or see who deleted it: raftboard history " + r.Key
+		"take other work, or see who deleted it: {history $key}"
 }
 
 // refuseWaitsFor ends the claims that wait for a deleted item, which would otherwise get its key as a

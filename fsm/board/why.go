@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // WhyRow is one thing that explains how a key or a phase stands: who is concerned, since when,
@@ -19,6 +20,15 @@ type WhyRow struct {
 	Since   int64  // wall time, 0: not known
 	EndsIn  int64  // of board time, by itself; 0: it does not
 	Command string
+	Wording *boardpb.Wording // the command as data
+}
+
+// WithCommands fills in each row's Command from its Wording.
+func WithCommands(rows []WhyRow) []WhyRow {
+	for i := range rows {
+		rows[i].Command = hint.Shell(rows[i].Wording)
+	}
+	return rows
 }
 
 // WithGrace corrects the row of a held lease that only the grace after an election keeps.
@@ -54,9 +64,9 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 	}
 	for _, by := range b.ConflictCount(key).GetBy() {
 		rows = append(rows, WhyRow{What: "contended", Who: by.Principal, About: fmt.Sprintf("met %d conflicts, the last at rev %d", by.Count, by.Rev),
-			Command: "raftboard history " + key})
+			Wording: hint.New("{history $key}", key)})
 	}
-	return rows, nil
+	return WithCommands(rows), nil
 }
 
 func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
@@ -68,11 +78,11 @@ func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
 		}
 		switch space.Mode {
 		case boardpb.Mode_MODE_LEASED:
-			row.Command = fmt.Sprintf("raftboard post %s VALUE", key)
+			row.Wording = hint.New("{post $key}", key)
 		case boardpb.Mode_MODE_APPEND:
-			row.Command = fmt.Sprintf("raftboard append %s VALUE", key)
+			row.Wording = hint.New("{append $key VALUE}", key)
 		default:
-			row.Command = fmt.Sprintf("raftboard set %s VALUE", key)
+			row.Wording = hint.New("{set $key}", key)
 		}
 		return row
 	}
@@ -84,9 +94,9 @@ func whyEntry(space *state.Space, key string, k *state.Key) WhyRow {
 func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	switch status := l.Status(); {
 	case l == nil && mayBePurged(b):
-		return []WhyRow{{What: "free", About: "nobody holds it", Command: "raftboard claim " + key}}
+		return []WhyRow{{What: "free", About: "nobody holds it", Wording: hint.New("{claim $key}", key)}}
 	case l == nil:
-		return []WhyRow{{What: "free", About: "never claimed", Command: "raftboard claim " + key}}
+		return []WhyRow{{What: "free", About: "never claimed", Wording: hint.New("{claim $key}", key)}}
 	case status == boardpb.ItemStatus_ITEM_STATUS_HELD:
 		label := ""
 		if text := b.Loop(l.Loop).GetLabel(); text != "" {
@@ -94,23 +104,23 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		rows = append(rows, WhyRow{What: "held", Who: l.Owner, Since: l.AcquiredWallMs, EndsIn: max(1, l.ExpiresTMs-b.T()),
 			About:   fmt.Sprintf("generation %d, attempt %d, loop %s%s", l.Generation, l.Attempts, l.Loop, label),
-			Command: fmt.Sprintf("raftboard release %s --force --reason TEXT", key)}.WithGrace(b, l))
+			Wording: hint.New("{force-release $key}", key)}.WithGrace(b, l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
-			Command: "raftboard reopen " + key})
+			Wording: hint.New("{reopen $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("tried %d times", l.Attempts),
-			Command: "raftboard unpark " + key})
+			Wording: hint.New("{unpark $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		rows = whyBlocked(b, l)
 	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		rows = append(rows, WhyRow{What: "delayed", Since: l.EndedWallMs, EndsIn: FreeIn(b, l), About: "may be claimed again then"})
 	default:
 		rows = append(rows, WhyRow{What: "free", Since: l.EndedWallMs, About: fmt.Sprintf("generation %d was the last", l.Generation),
-			Command: "raftboard claim " + key})
+			Wording: hint.New("{claim $key}", key)})
 	}
 	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
-		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Command: "raftboard post " + key + " VALUE"})
+		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
@@ -129,7 +139,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	current := &boardpb.Previous{Owner: l.Owner, PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted}
 	for _, p := range append([]*boardpb.Previous{current}, l.Previous...) {
 		if refs := p.PartialRefs; len(refs) > 0 && l.State != done {
-			rows = append(rows, WhyRow{What: "partial", Who: p.Owner, Command: "raftboard get " + refs[0],
+			rows = append(rows, WhyRow{What: "partial", Who: p.Owner, Wording: hint.New("{get $ref}", refs[0]),
 				About: "work in " + SomeOf(refs, uint64(len(refs))+uint64(p.PartialOmitted))})
 		}
 	}
@@ -176,9 +186,9 @@ func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 	ref := refOf(e.Key, e.Version)
 	if m := b.Mark(e); m.GetInvalidation() != nil {
 		rows = append(rows, WhyRow{What: "wrong", Who: m.Invalidation.Author, Since: m.Invalidation.WallMs, About: ref + " was invalidated" + quoted(m.Invalidation.Reason),
-			Command: "raftboard trace " + ref})
+			Wording: hint.New("{trace $ref}", ref)})
 	} else if m != nil {
-		row := WhyRow{What: "wrong", About: state.RestsText(m, whyCiting), Command: "raftboard trace " + ref}
+		row := WhyRow{What: "wrong", About: state.RestsText(m, whyCiting), Wording: hint.New("{trace $ref}", ref)}
 		if state.MarkUnknown(m) {
 			row.What = "unchecked"
 		}
@@ -193,7 +203,7 @@ func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 		return !more
 	})
 	if len(citing) > 0 {
-		row := WhyRow{What: "cited", About: "by " + strings.Join(citing, ", "), Command: "raftboard trace " + ref}
+		row := WhyRow{What: "cited", About: "by " + strings.Join(citing, ", "), Wording: hint.New("{trace $ref}", ref)}
 		if more {
 			row.About += " and more"
 		}
@@ -202,11 +212,11 @@ func whyMarks(b *state.Board, e *boardpb.Entry) (rows []WhyRow) {
 	n := 0
 	for _, r := range slices.Backward(b.Readers(state.Ref{Kind: state.RefKey, Key: e.Key}.String()).GetReaders()) {
 		if n++; n > whyReaders {
-			rows = append(rows, WhyRow{What: "read", About: "by others too", Command: "raftboard who-read " + e.Key})
+			rows = append(rows, WhyRow{What: "read", About: "by others too", Wording: hint.New("{who-read $key}", e.Key)})
 			break
 		}
 		rows = append(rows, WhyRow{What: "read", Who: r.Principal, Since: r.WallMs, About: fmt.Sprintf("up to version %d", r.HighestVersion),
-			Command: "raftboard who-read " + e.Key})
+			Wording: hint.New("{who-read $key}", e.Key)})
 	}
 	return rows
 }

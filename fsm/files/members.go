@@ -7,6 +7,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 const (
@@ -44,8 +45,8 @@ func memberEnd(x *state.Txn, o *boardpb.MemberEnd) *boardpb.Result {
 	}
 	old := x.Member(name)
 	if old.GetState() != running {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: board.MemberKey(name),
-			Message: "member " + name + " is " + board.MemberStateName(old.GetState()) + ", not running", Hint: "raftboard member list shows the members"}
+		return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: board.MemberKey(name),
+			Message: "member " + name + " is " + board.MemberStateName(old.GetState()) + ", not running"}, hint.New("{member-list} shows the members"))
 	}
 	m := state.CloneMember(old)
 	m.State, m.Status, m.EndedWallMs, m.EndedRev = ended, o.Status, x.Wall(), x.Rev()

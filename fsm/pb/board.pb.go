@@ -10531,6 +10531,7 @@ type Result struct {
 	Rev            uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`                                         // of the commit, or the board's rev when none was taken
 	Replayed       bool                   `protobuf:"varint,6,opt,name=replayed,proto3" json:"replayed,omitempty"`                               // the first answer to this identity, given again
 	ValueGone      bool                   `protobuf:"varint,7,opt,name=value_gone,json=valueGone,proto3" json:"value_gone,omitempty"`            // a value named here is no longer retained
+	HintWording    *Wording               `protobuf:"bytes,8,opt,name=hint_wording,json=hintWording,proto3" json:"hint_wording,omitempty"`       // the hint as data, if it names a command
 	Key            string                 `protobuf:"bytes,10,opt,name=key,proto3" json:"key,omitempty"`
 	Version        uint64                 `protobuf:"varint,11,opt,name=version,proto3" json:"version,omitempty"`       // written, or current
 	Generation     uint64                 `protobuf:"varint,12,opt,name=generation,proto3" json:"generation,omitempty"` // granted, or current
@@ -10665,6 +10666,13 @@ func (x *Result) GetValueGone() bool {
 		return x.ValueGone
 	}
 	return false
+}
+
+func (x *Result) GetHintWording() *Wording {
+	if x != nil {
+		return x.HintWording
+	}
+	return nil
 }
 
 func (x *Result) GetKey() string {
@@ -12934,6 +12942,60 @@ func (x *DigestAt) GetDigest() []byte {
 	return nil
 }
 
+// Wording is a hint as data, from which raftboard's command line and HTTP gateway each make their own text. It is
+// never stored, and its form may change between releases. Other programs use the text that stands beside it.
+type Wording struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Template      string                 `protobuf:"bytes,1,opt,name=template,proto3" json:"template,omitempty"` // a sentence with actions in braces and arguments after $: "see {why $key}"
+	Args          []string               `protobuf:"bytes,2,rep,name=args,proto3" json:"args,omitempty"`         // one for each name, in the order in which the names first appear
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Wording) Reset() {
+	*x = Wording{}
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Wording) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Wording) ProtoMessage() {}
+
+func (x *Wording) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Wording.ProtoReflect.Descriptor instead.
+func (*Wording) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *Wording) GetTemplate() string {
+	if x != nil {
+		return x.Template
+	}
+	return ""
+}
+
+func (x *Wording) GetArgs() []string {
+	if x != nil {
+		return x.Args
+	}
+	return nil
+}
+
 var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
@@ -13845,7 +13907,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06parked\x18\x05 \x01(\x04R\x06parked\x12\x12\n" +
 	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05ready\x18\a \x01(\x04R\x05ready\x12\x18\n" +
-	"\ablocked\x18\b \x01(\x04R\ablocked\"\x82\x10\n" +
+	"\ablocked\x18\b \x01(\x04R\ablocked\"\xc2\x10\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -13854,7 +13916,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1a\n" +
 	"\breplayed\x18\x06 \x01(\bR\breplayed\x12\x1d\n" +
 	"\n" +
-	"value_gone\x18\a \x01(\bR\tvalueGone\x12\x10\n" +
+	"value_gone\x18\a \x01(\bR\tvalueGone\x12>\n" +
+	"\fhint_wording\x18\b \x01(\v2\x1b.raftboard.board.v1.WordingR\vhintWording\x12\x10\n" +
 	"\x03key\x18\n" +
 	" \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\v \x01(\x04R\aversion\x12\x1e\n" +
@@ -14091,7 +14154,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\"8\n" +
 	"\bDigestAt\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\fR\x06digest*\xa3\x01\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\"9\n" +
+	"\aWording\x12\x1a\n" +
+	"\btemplate\x18\x01 \x01(\tR\btemplate\x12\x12\n" +
+	"\x04args\x18\x02 \x03(\tR\x04args*\xa3\x01\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vROLE_WORKER\x10\x01\x12\x15\n" +
@@ -14330,7 +14396,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 108)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -14455,34 +14521,35 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Job)(nil),              // 120: raftboard.board.v1.Job
 	(*Floor)(nil),            // 121: raftboard.board.v1.Floor
 	(*DigestAt)(nil),         // 122: raftboard.board.v1.DigestAt
-	(*Post)(nil),             // 123: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 124: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 125: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 126: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 127: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 128: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 129: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 130: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 131: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 132: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 133: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 134: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 135: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 136: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 137: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 138: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 139: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 140: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 141: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 142: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 143: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 144: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 145: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 146: raftboard.board.v1.Watermark
-	(*File)(nil),             // 147: raftboard.board.v1.File
-	(*FileChange)(nil),       // 148: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 149: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 150: raftboard.board.v1.Member
+	(*Wording)(nil),          // 123: raftboard.board.v1.Wording
+	(*Post)(nil),             // 124: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 125: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 126: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 127: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 128: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 129: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 130: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 131: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 132: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 133: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 134: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 135: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 136: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 137: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 138: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 139: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 140: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 141: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 142: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 143: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 144: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 145: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 146: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 147: raftboard.board.v1.Watermark
+	(*File)(nil),             // 148: raftboard.board.v1.File
+	(*FileChange)(nil),       // 149: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 150: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 151: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -14540,25 +14607,25 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	78,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
 	79,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
 	80,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	123, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	124, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	125, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	126, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	127, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	128, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	129, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	130, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	131, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	132, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	133, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	134, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	135, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	136, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	137, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	138, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	139, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	140, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	141, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	124, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	125, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	126, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	127, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	128, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	129, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	130, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	131, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	132, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	133, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	134, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	135, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	136, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	137, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	138, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	139, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	140, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	141, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	142, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	99,  // 74: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	16,  // 75: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
 	85,  // 76: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
@@ -14579,13 +14646,13 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	60,  // 91: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	61,  // 92: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
 	76,  // 93: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	123, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	131, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	132, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	133, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	134, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	135, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	136, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	124, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	132, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	133, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	134, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	135, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	136, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	137, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
 	47,  // 101: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	49,  // 102: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	53,  // 103: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
@@ -14605,7 +14672,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	72,  // 117: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
 	3,   // 118: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
 	84,  // 119: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	142, // 120: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	143, // 120: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
 	9,   // 121: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
 	41,  // 122: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	89,  // 123: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
@@ -14619,7 +14686,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	94,  // 131: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
 	55,  // 132: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
 	56,  // 133: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	139, // 134: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	140, // 134: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
 	10,  // 135: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
 	11,  // 136: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
 	8,   // 137: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
@@ -14633,67 +14700,68 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	105, // 145: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
 	10,  // 146: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
 	11,  // 147: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	92,  // 148: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	106, // 149: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	94,  // 150: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	110, // 151: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	107, // 152: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 153: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	108, // 154: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	109, // 155: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	94,  // 156: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 157: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	143, // 158: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 159: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 160: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	101, // 161: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	85,  // 162: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	102, // 163: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	144, // 164: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	81,  // 165: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 166: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 167: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 168: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	118, // 169: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	112, // 170: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	86,  // 171: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	93,  // 172: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	95,  // 173: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	97,  // 174: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	98,  // 175: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	117, // 176: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	122, // 177: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	116, // 178: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	87,  // 179: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	88,  // 180: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	90,  // 181: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	103, // 182: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	121, // 183: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 184: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	81,  // 185: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 186: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	83,  // 187: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	115, // 188: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	114, // 189: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	81,  // 190: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	113, // 191: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	96,  // 192: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	145, // 193: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	146, // 194: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	147, // 195: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	148, // 196: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	149, // 197: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	150, // 198: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	120, // 199: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	86,  // 200: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	104, // 201: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	19,  // 202: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	101, // 203: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	204, // [204:204] is the sub-list for method output_type
-	204, // [204:204] is the sub-list for method input_type
-	204, // [204:204] is the sub-list for extension type_name
-	204, // [204:204] is the sub-list for extension extendee
-	0,   // [0:204] is the sub-list for field type_name
+	123, // 148: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	92,  // 149: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	106, // 150: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	94,  // 151: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	110, // 152: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	107, // 153: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 154: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	108, // 155: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	109, // 156: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	94,  // 157: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 158: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	144, // 159: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 160: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 161: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	101, // 162: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	85,  // 163: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	102, // 164: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	145, // 165: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	81,  // 166: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 167: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 168: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 169: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	118, // 170: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	112, // 171: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	86,  // 172: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	93,  // 173: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	95,  // 174: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	97,  // 175: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	98,  // 176: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	117, // 177: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	122, // 178: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	116, // 179: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	87,  // 180: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	88,  // 181: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	90,  // 182: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	103, // 183: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	121, // 184: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 185: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	81,  // 186: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	82,  // 187: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	83,  // 188: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	115, // 189: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	114, // 190: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	81,  // 191: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	113, // 192: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	96,  // 193: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	146, // 194: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	147, // 195: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	148, // 196: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	149, // 197: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	150, // 198: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	151, // 199: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	120, // 200: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	86,  // 201: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	104, // 202: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	19,  // 203: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	101, // 204: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	205, // [205:205] is the sub-list for method output_type
+	205, // [205:205] is the sub-list for method input_type
+	205, // [205:205] is the sub-list for extension type_name
+	205, // [205:205] is the sub-list for extension extendee
+	0,   // [0:205] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -14853,7 +14921,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   108,
+			NumMessages:   109,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // Why explains how a phase stands: who works on it, what it waits for, what waits for it, and what
@@ -22,35 +23,35 @@ func Why(b *state.Board, id string) (rows []board.WhyRow, r *boardpb.Result) {
 	}
 	stands := board.WhyRow{What: StatusName(p.Status), Who: p.Owner, Since: p.WallMs, About: fmt.Sprintf("version %d", p.Version)}
 	if p.Status == completed {
-		stands.Command = "raftboard phase reopen " + id
+		stands.Wording = hint.New("{phase-reopen $id}", id)
 	}
 	rows = append(rows, stands)
 	if l := b.Lease(state.PhaseKey(id)); l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
 		rows = append(rows, board.WhyRow{What: "locked", Who: l.Owner, Since: l.AcquiredWallMs,
 			EndsIn:  max(1, board.EffectiveExpiry(l, b.Loop(l.Loop))-b.T()),
 			About:   fmt.Sprintf("generation %d, loop %s", l.Generation, l.Loop),
-			Command: fmt.Sprintf("raftboard phase unlock %s --gen %d --loop %s --as %s", id, l.Generation, l.Loop, l.Owner)}.WithGrace(b, l))
+			Wording: hint.New("{phase-unlock $id $generation $loop $owner}", id, l.Generation, l.Loop, l.Owner)}.WithGrace(b, l))
 	}
 	for _, name := range p.Dependencies {
 		if d := b.Phase(name); d.GetStatus() != completed {
 			rows = append(rows, board.WhyRow{What: "waits", Who: d.GetOwner(), Since: d.GetWallMs(), About: "for " + name + ", which is " + StatusName(d.GetStatus()),
-				Command: "raftboard phase complete " + name + asOwner(d)})
+				Wording: hint.New("{phase-complete $id $owner}", name, d.GetOwner())})
 		}
 	}
 	if p.Status == inProgress {
 		if missing := lacking(p, b.PhaseData(id, p.Version).GetData()); len(missing) > 0 {
 			rows = append(rows, board.WhyRow{What: "lacks", Who: p.Owner, Since: p.WallMs, About: "expected keys " + strings.Join(missing, ", "),
-				Command: fmt.Sprintf("raftboard phase write %s PATCH --read %d", id, p.Version)})
+				Wording: hint.New("{phase-write $id $version}", id, p.Version)})
 		}
 	}
 	if p.StaleInputs {
-		rows = append(rows, board.WhyRow{What: "stale", About: "a phase that it was built from was reopened since", Command: "raftboard phase reopen " + id})
+		rows = append(rows, board.WhyRow{What: "stale", About: "a phase that it was built from was reopened since", Wording: hint.New("{phase-reopen $id}", id)})
 	}
 	if p.Status != completed {
 		b.Phases("", func(other string, o *boardpb.Phase) bool {
 			if slices.Contains(o.Dependencies, id) && o.Status != completed {
 				rows = append(rows, board.WhyRow{What: "blocks", Who: o.Owner, Since: p.WallMs, About: other + " waits for it",
-					Command: "raftboard phase complete " + id + asOwner(p)})
+					Wording: hint.New("{phase-complete $id $owner}", id, p.Owner)})
 			}
 			return true
 		})
@@ -62,19 +63,12 @@ func Why(b *state.Board, id string) (rows []board.WhyRow, r *boardpb.Result) {
 				about += fmt.Sprintf(" and %d more", more)
 			}
 			rows = append(rows, board.WhyRow{What: "disputed", Who: c.RaisedBy, Since: c.WallMs, About: about,
-				Command: "raftboard phase settle " + c.Id + " DATA"})
+				Wording: hint.New("{phase-settle $id}", c.Id)})
 		}
 		return true
 	})
 	if more := len(rows) - listed; more > 0 {
-		rows = append(rows[:listed], board.WhyRow{What: "more", About: fmt.Sprintf("%d rows are left out", more), Command: "raftboard phase export"})
+		rows = append(rows[:listed], board.WhyRow{What: "more", About: fmt.Sprintf("%d rows are left out", more), Wording: hint.New("{phase-export}")})
 	}
-	return rows, nil
-}
-
-func asOwner(p *boardpb.Phase) string {
-	if p.GetOwner() == "" {
-		return ""
-	}
-	return " --as " + p.Owner
+	return board.WithCommands(rows), nil
 }

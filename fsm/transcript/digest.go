@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 const (
@@ -114,7 +115,7 @@ func postDigest(x *state.Txn, o *boardpb.PostDigest) *boardpb.Result {
 }
 
 func refuseDigest(field, why string) *boardpb.Result {
-	return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: field + ": " + why, Hint: "ask for the plan again: raftboard transcript digest"}
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: field + ": " + why}, hint.New("ask for the plan again: {transcript-digest}"))
 }
 
 // inTheWay are the digests that a wider one replaces. One that it would hide in part, or that is as

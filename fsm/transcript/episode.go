@@ -45,7 +45,7 @@ func Heard(b *state.Board, desk string, after, at uint64) ([]Turn, *boardpb.Resu
 			Message: fmt.Sprintf("episode/after: %d, and the newest message is %d", after, last), Hint: "name the message that it began behind"}
 	}
 	if n := b.LastRemoved(state.DeskOf(desk), after+1, at); n > 0 {
-		return nil, reachesArchive(n, fmt.Sprintf("begin the episode later: --since %d", n))
+		return nil, reachesArchive(n, "begin the episode later: {with-since $n}", n)
 	}
 	var room Room
 	b.Chat(state.DeskOf(desk), at+1, func(p *boardpb.Posted) bool {

@@ -12,6 +12,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 	"raftboard/internal/planted"
 )
 
@@ -114,7 +115,7 @@ func markInvalid(b *state.Board, said []Said, rev uint64) {
 	}
 }
 
-const hintLater = "ask about a later message, or leave --at out"
+const hintLater = "ask about a later message, or leave {with-at} out"
 
 // checkComplete refuses a window from which archiving removed messages, because a fold over the rest
 // could come to another result. The rows are the newest first.
@@ -129,14 +130,15 @@ func checkComplete(b *state.Board, desk string, at uint64, rows []*boardpb.Poste
 		return nil
 	}
 	if newer := sort.Search(len(rows), func(i int) bool { return rows[i].Message.Sequence < removed }); newer > 1 {
-		return reachesArchive(removed, fmt.Sprintf("ask for fewer messages: --window %d", newer-1))
+		return reachesArchive(removed, "ask for fewer messages: {with-window $n}", newer-1)
 	}
 	return reachesArchive(removed, hintLater)
 }
 
-func reachesArchive(removed uint64, hint string) *boardpb.Result {
+func reachesArchive(removed uint64, template string, args ...any) *boardpb.Result {
 	key := state.MessageKey(removed)
-	return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Message: "the answer depends on " + key + ", which was archived", Hint: hint}
+	return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Message: "the answer depends on " + key + ", which was archived"},
+		hint.New(template, args...))
 }
 
 func isAgent(m *boardpb.Message) bool {

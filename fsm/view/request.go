@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 )
 
 // The bounds of a view.
@@ -149,8 +150,8 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 		return nil, limited(bad("limit_tokens", fmt.Sprintf("limit_tokens is %d, at least %d", limit, MinTokens),
 			fmt.Sprintf("ask for %d or more; a smaller view may hold only the number of entries", FullTokens)), limit, MinTokens)
 	case limit > MaxTokens:
-		return nil, limited(bad("limit_tokens", fmt.Sprintf("limit_tokens is %d, at most %d", limit, MaxTokens),
-			"ask for less; raftboard dump exports a board"), limit, MaxTokens)
+		r := limited(bad("limit_tokens", fmt.Sprintf("limit_tokens is %d, at most %d", limit, MaxTokens), ""), limit, MaxTokens)
+		return nil, hint.Set(r, hint.New("ask for less; {dump} exports a board"))
 	}
 	if r := checkNonce(q.Nonce); r != nil {
 		return nil, r

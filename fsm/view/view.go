@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 	"raftboard/internal/planted"
 )
 
@@ -16,6 +17,9 @@ type View struct {
 	Shown       []*boardpb.Entry // in the order of the text, also those that were cut
 	NotShown    int              // items that would have been, but for the budget
 	MissingPins int              // those of them that are pinned
+
+	// Text[AdviceFrom:AdviceTo] tells a shell how to find what is not shown. Another interface puts its own words there.
+	AdviceFrom, AdviceTo int
 }
 
 // Tokens is how many tokens a text of that many characters counts for (SPEC VW-3).
@@ -74,8 +78,11 @@ func footer(notShown, missingPins int, oldest, newest int64) string {
 	if missingPins > 0 {
 		pins = fmt.Sprintf(", %d of them pinned", missingPins)
 	}
-	return fmt.Sprintf("(%d not shown%s, written %s to %s: see raftboard list, get, history)", notShown, pins, wall(oldest), wall(newest))
+	return fmt.Sprintf("(%d not shown%s, written %s to %s: %s)", notShown, pins, wall(oldest), wall(newest), footerAdvice)
 }
+
+// footerAdvice is a constant: how a shell finds what a view leaves out.
+var footerAdvice = hint.Shell(hint.New("see {list}, get, history"))
 
 // item is one entry that may be shown, and its text in full once it was asked for.
 type item struct {
@@ -277,9 +284,13 @@ func (p *plan) write(b *state.Board, s *selection) *View {
 	for _, line := range s.lines {
 		out.WriteString(line.text + "\n")
 	}
+	v := &View{Shown: s.shown, NotShown: s.dropped(), MissingPins: s.missingPins}
 	if s.dropped() > 0 && !planted.Bug("M30") { // the bug: cut without a word
 		out.WriteString(footer(s.dropped(), s.missingPins, s.oldest.WallMs, s.newest.WallMs) + "\n")
+		v.AdviceTo = out.Len() - len(")\n")
+		v.AdviceFrom = v.AdviceTo - len(footerAdvice)
 	}
 	out.WriteString(tag("/", p.nonce))
-	return &View{Text: out.String(), Shown: s.shown, NotShown: s.dropped(), MissingPins: s.missingPins}
+	v.Text = out.String()
+	return v
 }

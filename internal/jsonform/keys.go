@@ -7,6 +7,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -119,6 +120,6 @@ func GetRef(ctx context.Context, b *client.Board, ref string, opts client.ReadOp
 			return &wirepb.GetAnswer{Entry: e, Mark: MarkOf(MarksByRef(got.GetMarks()), e)}, read, nil
 		}
 	}
-	return nil, read, &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND,
-		Message: ref + " is not there, or no longer kept", Hint: "raftboard history " + key}}
+	return nil, read, &client.Error{Result: hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND,
+		Message: ref + " is not there, or no longer kept"}, hint.New("{history $key}", key))}
 }

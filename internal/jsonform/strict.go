@@ -7,11 +7,14 @@ import (
 	"io"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	"raftboard/internal/strictjson"
 )
 
-// txnForm is the hint for a txn with members that are not known, or of another type.
-const txnForm = "raftboard txn --help lists the operations and their members"
+// badTxnForm refuses a txn with members that are not known, or of another type.
+func badTxnForm(format string, args ...any) *boardpb.Result {
+	return hint.Set(badRequest(fmt.Sprintf(format, args...), ""), hint.New("{txn-help} lists the operations and their members"))
+}
 
 // MaxTxnDepth is that of a value on the board plus what a txn wraps around it.
 const MaxTxnDepth = 64 + 8
@@ -24,7 +27,7 @@ func decodeStrict(raw []byte, v any) *boardpb.Result {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return badRequest(fmt.Sprintf("the input: %s (near byte %d)", strictjson.Describe(err), dec.InputOffset()), txnForm)
+		return badTxnForm("the input: %s (near byte %d)", strictjson.Describe(err), dec.InputOffset())
 	}
 	if _, err := dec.Token(); err != io.EOF {
 		return badRequest(fmt.Sprintf("the input goes on after its end at byte %d",

@@ -113,19 +113,19 @@ func (f *TxnInput) Txn() (*boardpb.Txn, *boardpb.Result) {
 	for i, g := range f.Guards {
 		guard, n := g.proto()
 		if n != 1 {
-			return nil, badRequest(fmt.Sprintf("guards/%d must have exactly one of version, lease, exists, absent", i), txnForm)
+			return nil, badTxnForm("guards/%d must have exactly one of version, lease, exists, absent", i)
 		}
 		txn.Guards = append(txn.Guards, guard)
 	}
 	for i, op := range f.Ops {
 		out, n := op.proto()
 		if n != 1 {
-			return nil, badRequest(fmt.Sprintf("ops/%d must have exactly one operation", i), txnForm)
+			return nil, badTxnForm("ops/%d must have exactly one operation", i)
 		}
 		if set := out.GetSet(); set != nil && op.Set.IfVersion != nil {
 			set.Overwrite = string(op.Set.IfVersion) == `"*"`
 			if !set.Overwrite && json.Unmarshal(op.Set.IfVersion, &set.IfVersion) != nil {
-				return nil, badRequest(fmt.Sprintf(`ops/%d/set/if_version must be a version or "*"`, i), txnForm)
+				return nil, badTxnForm(`ops/%d/set/if_version must be a version or "*"`, i)
 			}
 		}
 		if d := op.Delete; d != nil && d.IfVersion != nil {

@@ -4654,8 +4654,9 @@ type StatsAnswer struct {
 	Advice              []string               `protobuf:"bytes,8,rep,name=advice,proto3" json:"advice,omitempty"`
 	ReadPairs           []*pb.ReadPair         `protobuf:"bytes,9,rep,name=read_pairs,json=readPairs,proto3" json:"read_pairs,omitempty"` // those that read most first, at most 100
 	Spaces              []*SpaceStats          `protobuf:"bytes,20,rep,name=spaces,proto3" json:"spaces,omitempty"`
-	RoomUses            []*RoomUse             `protobuf:"bytes,21,rep,name=room_uses,json=roomUses,proto3" json:"room_uses,omitempty"`           // with StatsQuery.room: the largest first, at most 20
-	MemoryBytes         uint64                 `protobuf:"varint,22,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // what the board counts against the memory budget
+	RoomUses            []*RoomUse             `protobuf:"bytes,21,rep,name=room_uses,json=roomUses,proto3" json:"room_uses,omitempty"`                   // with StatsQuery.room: the largest first, at most 20
+	MemoryBytes         uint64                 `protobuf:"varint,22,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`         // what the board counts against the memory budget
+	AdviceWordings      []*pb.Wording          `protobuf:"bytes,23,rep,name=advice_wordings,json=adviceWordings,proto3" json:"advice_wordings,omitempty"` // each line of advice as data
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -4772,6 +4773,13 @@ func (x *StatsAnswer) GetMemoryBytes() uint64 {
 		return x.MemoryBytes
 	}
 	return 0
+}
+
+func (x *StatsAnswer) GetAdviceWordings() []*pb.Wording {
+	if x != nil {
+		return x.AdviceWordings
+	}
+	return nil
 }
 
 // Room is what a board can still take, in the bytes that live_bytes counts. A post fits if its bytes are at most
@@ -5332,6 +5340,8 @@ type ViewAnswer struct {
 	Shown         []string               `protobuf:"bytes,3,rep,name=shown,proto3" json:"shown,omitempty"` // references, in the order of the text
 	NotShown      uint64                 `protobuf:"varint,4,opt,name=not_shown,json=notShown,proto3" json:"not_shown,omitempty"`
 	MissingPins   uint64                 `protobuf:"varint,5,opt,name=missing_pins,json=missingPins,proto3" json:"missing_pins,omitempty"` // those of them that are pinned
+	AdviceFrom    uint32                 `protobuf:"varint,6,opt,name=advice_from,json=adviceFrom,proto3" json:"advice_from,omitempty"`    // these bytes of text say how a shell finds what is not shown;
+	AdviceTo      uint32                 `protobuf:"varint,7,opt,name=advice_to,json=adviceTo,proto3" json:"advice_to,omitempty"`          // both are 0 if text has no such advice
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5397,6 +5407,20 @@ func (x *ViewAnswer) GetNotShown() uint64 {
 func (x *ViewAnswer) GetMissingPins() uint64 {
 	if x != nil {
 		return x.MissingPins
+	}
+	return 0
+}
+
+func (x *ViewAnswer) GetAdviceFrom() uint32 {
+	if x != nil {
+		return x.AdviceFrom
+	}
+	return 0
+}
+
+func (x *ViewAnswer) GetAdviceTo() uint32 {
+	if x != nil {
+		return x.AdviceTo
 	}
 	return 0
 }
@@ -6242,15 +6266,16 @@ func (x *WhyAnswer) GetRows() []*WhyRow {
 }
 
 type WhyRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	What          string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"`                                     // held, parked, waits, blocks, wrong …
-	Who           string                 `protobuf:"bytes,2,opt,name=who,proto3" json:"who,omitempty"`                                       // a principal, or a role that may write; "" is nobody
-	About         string                 `protobuf:"bytes,3,opt,name=about,proto3" json:"about,omitempty"`                                   // names, numbers, and the label of a loop, quoted; no stored text
-	SinceWallMs   int64                  `protobuf:"varint,4,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // 0: not known
-	EndsInMs      int64                  `protobuf:"varint,5,opt,name=ends_in_ms,json=endsInMs,proto3" json:"ends_in_ms,omitempty"`          // of board time, by itself; 0: it does not
-	Command       string                 `protobuf:"bytes,6,opt,name=command,proto3" json:"command,omitempty"`                               // that ends it
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	What           string                 `protobuf:"bytes,1,opt,name=what,proto3" json:"what,omitempty"`                                           // held, parked, waits, blocks, wrong …
+	Who            string                 `protobuf:"bytes,2,opt,name=who,proto3" json:"who,omitempty"`                                             // a principal, or a role that may write; "" is nobody
+	About          string                 `protobuf:"bytes,3,opt,name=about,proto3" json:"about,omitempty"`                                         // names, numbers, and the label of a loop, quoted; no stored text
+	SinceWallMs    int64                  `protobuf:"varint,4,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"`       // 0: not known
+	EndsInMs       int64                  `protobuf:"varint,5,opt,name=ends_in_ms,json=endsInMs,proto3" json:"ends_in_ms,omitempty"`                // of board time, by itself; 0: it does not
+	Command        string                 `protobuf:"bytes,6,opt,name=command,proto3" json:"command,omitempty"`                                     // that ends it
+	CommandWording *pb.Wording            `protobuf:"bytes,7,opt,name=command_wording,json=commandWording,proto3" json:"command_wording,omitempty"` // the command as data
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WhyRow) Reset() {
@@ -6323,6 +6348,13 @@ func (x *WhyRow) GetCommand() string {
 		return x.Command
 	}
 	return ""
+}
+
+func (x *WhyRow) GetCommandWording() *pb.Wording {
+	if x != nil {
+		return x.CommandWording
+	}
+	return nil
 }
 
 type ReaderRow struct {
@@ -10631,7 +10663,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06counts\x18\x02 \x03(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x16\n" +
 	"\x06digest\x18\x03 \x01(\fR\x06digest\x127\n" +
 	"\bbacklogs\x18\x04 \x03(\v2\x1b.raftboard.board.v1.BacklogR\bbacklogs\x12&\n" +
-	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\"\xad\x04\n" +
+	"\x04room\x18\x05 \x01(\v2\x12.raftboard.v1.RoomR\x04room\"\xf3\x04\n" +
 	"\vStatsAnswer\x128\n" +
 	"\bcounters\x18\x01 \x01(\v2\x1c.raftboard.board.v1.CountersR\bcounters\x12C\n" +
 	"\n" +
@@ -10649,7 +10681,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"read_pairs\x18\t \x03(\v2\x1c.raftboard.board.v1.ReadPairR\treadPairs\x120\n" +
 	"\x06spaces\x18\x14 \x03(\v2\x18.raftboard.v1.SpaceStatsR\x06spaces\x122\n" +
 	"\troom_uses\x18\x15 \x03(\v2\x15.raftboard.v1.RoomUseR\broomUses\x12!\n" +
-	"\fmemory_bytes\x18\x16 \x01(\x04R\vmemoryBytes\"\x7f\n" +
+	"\fmemory_bytes\x18\x16 \x01(\x04R\vmemoryBytes\x12D\n" +
+	"\x0fadvice_wordings\x18\x17 \x03(\v2\x1b.raftboard.board.v1.WordingR\x0eadviceWordings\"\x7f\n" +
 	"\x04Room\x12\x1f\n" +
 	"\vboard_bytes\x18\x01 \x01(\x04R\n" +
 	"boardBytes\x12&\n" +
@@ -10705,14 +10738,17 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"oldest_why\x18\t \x01(\tR\toldestWhy\x12\x1b\n" +
 	"\tmax_bytes\x18\n" +
 	" \x01(\x04R\bmaxBytes\x12!\n" +
-	"\fmemory_bytes\x18\v \x01(\x04R\vmemoryBytes\"\x8e\x01\n" +
+	"\fmemory_bytes\x18\v \x01(\x04R\vmemoryBytes\"\xcc\x01\n" +
 	"\n" +
 	"ViewAnswer\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
 	"\x06tokens\x18\x02 \x01(\rR\x06tokens\x12\x14\n" +
 	"\x05shown\x18\x03 \x03(\tR\x05shown\x12\x1b\n" +
 	"\tnot_shown\x18\x04 \x01(\x04R\bnotShown\x12!\n" +
-	"\fmissing_pins\x18\x05 \x01(\x04R\vmissingPins\"\x8d\x04\n" +
+	"\fmissing_pins\x18\x05 \x01(\x04R\vmissingPins\x12\x1f\n" +
+	"\vadvice_from\x18\x06 \x01(\rR\n" +
+	"adviceFrom\x12\x1b\n" +
+	"\tadvice_to\x18\a \x01(\rR\badviceTo\"\x8d\x04\n" +
 	"\rContentAnswer\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\tR\acontent\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12\x18\n" +
@@ -10784,7 +10820,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tforgotten\x18\x03 \x01(\x04R\tforgotten\x12\x18\n" +
 	"\adropped\x18\x04 \x01(\x04R\adropped\"5\n" +
 	"\tWhyAnswer\x12(\n" +
-	"\x04rows\x18\x01 \x03(\v2\x14.raftboard.v1.WhyRowR\x04rows\"\xa0\x01\n" +
+	"\x04rows\x18\x01 \x03(\v2\x14.raftboard.v1.WhyRowR\x04rows\"\xe6\x01\n" +
 	"\x06WhyRow\x12\x12\n" +
 	"\x04what\x18\x01 \x01(\tR\x04what\x12\x10\n" +
 	"\x03who\x18\x02 \x01(\tR\x03who\x12\x14\n" +
@@ -10792,7 +10828,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsince_wall_ms\x18\x04 \x01(\x03R\vsinceWallMs\x12\x1c\n" +
 	"\n" +
 	"ends_in_ms\x18\x05 \x01(\x03R\bendsInMs\x12\x18\n" +
-	"\acommand\x18\x06 \x01(\tR\acommand\"Y\n" +
+	"\acommand\x18\x06 \x01(\tR\acommand\x12D\n" +
+	"\x0fcommand_wording\x18\a \x01(\v2\x1b.raftboard.board.v1.WordingR\x0ecommandWording\"Y\n" +
 	"\tReaderRow\x122\n" +
 	"\x06reader\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ReaderR\x06reader\x12\x18\n" +
 	"\aperhaps\x18\x02 \x01(\bR\aperhaps\"\x81\x01\n" +
@@ -11305,18 +11342,19 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*pb.Backlog)(nil),         // 165: raftboard.board.v1.Backlog
 	(*pb.Counters)(nil),        // 166: raftboard.board.v1.Counters
 	(*pb.ReadPair)(nil),        // 167: raftboard.board.v1.ReadPair
-	(*pb.Usage)(nil),           // 168: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 169: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 170: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 171: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 172: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 173: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 174: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 175: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 176: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 177: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 178: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 179: raftboard.board.v1.Actor
+	(*pb.Wording)(nil),         // 168: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 169: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 170: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 171: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 172: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 173: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 174: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 175: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 176: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 177: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 178: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 179: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 180: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	129, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -11434,137 +11472,139 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	167, // 112: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
 	53,  // 113: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
 	52,  // 114: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	159, // 115: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	168, // 116: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 117: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	157, // 118: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	157, // 119: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	54,  // 120: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	57,  // 121: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	169, // 122: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	160, // 123: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	157, // 124: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	160, // 125: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	61,  // 126: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	70,  // 127: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	157, // 128: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	170, // 129: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	171, // 130: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	172, // 131: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	173, // 132: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	62,  // 133: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	174, // 134: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	70,  // 135: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	69,  // 136: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	175, // 137: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	176, // 138: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	158, // 139: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 140: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 141: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	73,  // 142: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	72,  // 143: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 144: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	36,  // 145: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	75,  // 146: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	74,  // 147: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 148: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	143, // 149: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	80,  // 150: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	157, // 151: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	81,  // 152: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	82,  // 153: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	84,  // 154: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	130, // 155: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	76,  // 156: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	77,  // 157: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	83,  // 158: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	163, // 159: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	157, // 160: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	87,  // 161: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	88,  // 162: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	89,  // 163: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	177, // 164: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	169, // 165: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	93,  // 166: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 167: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	57,  // 168: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	92,  // 169: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	93,  // 170: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 171: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	92,  // 172: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 173: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	178, // 174: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	179, // 175: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	178, // 176: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	112, // 177: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	178, // 178: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 179: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	178, // 180: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	112, // 181: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	178, // 182: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	178, // 183: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	112, // 184: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	178, // 185: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	129, // 186: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	119, // 187: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	130, // 188: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 189: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	120, // 190: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	130, // 191: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	93,  // 192: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	72,  // 193: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 194: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 195: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	76,  // 196: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	78,  // 197: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	85,  // 198: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	90,  // 199: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	94,  // 200: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	96,  // 201: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	98,  // 202: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	100, // 203: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	102, // 204: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	104, // 205: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	106, // 206: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	108, // 207: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	110, // 208: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	113, // 209: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	115, // 210: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	117, // 211: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	119, // 212: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	121, // 213: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	123, // 214: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	127, // 215: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	125, // 216: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	74,  // 217: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 218: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	36,  // 219: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	77,  // 220: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	79,  // 221: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	86,  // 222: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	91,  // 223: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	95,  // 224: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	97,  // 225: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	99,  // 226: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	101, // 227: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	103, // 228: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	105, // 229: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	107, // 230: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	109, // 231: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	111, // 232: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	114, // 233: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	116, // 234: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	118, // 235: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	120, // 236: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	122, // 237: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	124, // 238: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	128, // 239: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	126, // 240: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	217, // [217:241] is the sub-list for method output_type
-	193, // [193:217] is the sub-list for method input_type
-	193, // [193:193] is the sub-list for extension type_name
-	193, // [193:193] is the sub-list for extension extendee
-	0,   // [0:193] is the sub-list for field type_name
+	168, // 115: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	159, // 116: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	169, // 117: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 118: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	157, // 119: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	157, // 120: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	54,  // 121: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	57,  // 122: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	170, // 123: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	160, // 124: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	157, // 125: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	160, // 126: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	61,  // 127: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	70,  // 128: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	157, // 129: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	171, // 130: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	172, // 131: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	173, // 132: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	174, // 133: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	62,  // 134: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	175, // 135: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	70,  // 136: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	69,  // 137: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	168, // 138: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	176, // 139: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	177, // 140: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	158, // 141: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 142: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 143: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	73,  // 144: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	72,  // 145: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 146: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	36,  // 147: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	75,  // 148: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	74,  // 149: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 150: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	143, // 151: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	80,  // 152: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	157, // 153: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	81,  // 154: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	82,  // 155: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	84,  // 156: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	130, // 157: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	76,  // 158: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	77,  // 159: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	83,  // 160: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	163, // 161: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	157, // 162: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	87,  // 163: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	88,  // 164: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	89,  // 165: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	178, // 166: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	170, // 167: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	93,  // 168: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 169: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	57,  // 170: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	92,  // 171: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	93,  // 172: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 173: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	92,  // 174: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 175: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	179, // 176: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	180, // 177: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	179, // 178: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	112, // 179: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	179, // 180: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 181: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	179, // 182: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	112, // 183: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	179, // 184: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	179, // 185: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	112, // 186: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	179, // 187: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	129, // 188: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	119, // 189: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	130, // 190: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 191: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	120, // 192: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	130, // 193: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	93,  // 194: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	72,  // 195: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 196: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 197: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	76,  // 198: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	78,  // 199: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	85,  // 200: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	90,  // 201: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	94,  // 202: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	96,  // 203: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	98,  // 204: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	100, // 205: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	102, // 206: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	104, // 207: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	106, // 208: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	108, // 209: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	110, // 210: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	113, // 211: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	115, // 212: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	117, // 213: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	119, // 214: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	121, // 215: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	123, // 216: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	127, // 217: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	125, // 218: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	74,  // 219: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 220: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	36,  // 221: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	77,  // 222: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	79,  // 223: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	86,  // 224: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	91,  // 225: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	95,  // 226: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	97,  // 227: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	99,  // 228: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	101, // 229: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	103, // 230: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	105, // 231: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	107, // 232: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	109, // 233: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	111, // 234: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	114, // 235: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	116, // 236: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	118, // 237: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	120, // 238: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	122, // 239: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	124, // 240: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	128, // 241: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	126, // 242: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	219, // [219:243] is the sub-list for method output_type
+	195, // [195:219] is the sub-list for method input_type
+	195, // [195:195] is the sub-list for extension type_name
+	195, // [195:195] is the sub-list for extension extendee
+	0,   // [0:195] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

@@ -14,6 +14,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 	"raftboard/internal/planted"
 	"raftboard/node"
 	"raftboard/transport/certs"
@@ -141,8 +142,8 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 		c = findCaller(view, token, cert)
 	}
 	if c == nil {
-		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the credential is not known, was revoked, or has expired",
-			"ask an operator for another one: raftboard token create")
+		return nil, hint.Set(refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the credential is not known, was revoked, or has expired", ""),
+			hint.New("ask an operator for another one: {token-create}"))
 	}
 	Known(ctx)
 	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)

@@ -39,7 +39,7 @@ func FitResult(r *boardpb.Result) *boardpb.Result {
 		out.Message = fmt.Sprintf("the command was not applied but came to %s, %s", outcomeName(r.Outcome), tail)
 		out.Hint = "read what is there, and name fewer keys in one command"
 	default: // a refusal stays what it was, without what came along
-		out.Code, out.Message, out.Hint, out.Field = r.Code, r.Message, r.Hint, r.Field
+		out.Code, out.Message, out.Hint, out.HintWording, out.Field = r.Code, r.Message, r.Hint, r.HintWording, r.Field
 		out.Got, out.Limit, out.Proposed, out.RetryAfterMs = r.Got, r.Limit, r.Proposed, r.RetryAfterMs
 	}
 	return out

@@ -12,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
+	"raftboard/internal/hint"
 	"raftboard/node"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/refusal"
@@ -100,8 +101,8 @@ func readsExecutions(request *wirepb.ReadRequest) bool {
 func BoardOf(view *state.View, name, incarnation string) (*state.Board, *boardpb.Result) {
 	b := view.Board(name)
 	if b == nil {
-		return nil, refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q does not exist", refusal.Clip(name, 64)),
-			"raftboard board list shows those that do")
+		return nil, hint.Set(refusal.New(boardpb.Code_CODE_NOT_FOUND, fmt.Sprintf("board %q does not exist", refusal.Clip(name, 64)), ""),
+			hint.New("{board-list} shows those that do"))
 	}
 	if incarnation != "" && b.Incarnation() != incarnation {
 		return nil, ResetTo(b)
@@ -232,7 +233,7 @@ func stats(b *state.Board, q *wirepb.StatsQuery) *wirepb.StatsAnswer {
 	}
 	return &wirepb.StatsAnswer{Counters: n.Counters, Namespaces: n.Namespaces, Keys: n.Keys, LoopsActive: n.LoopsActive,
 		LiveBytes: n.LiveBytes, OldestRev: n.OldestRev, PersistentConflicts: n.PersistentConflicts, Advice: n.Advice, Spaces: spaces,
-		ReadPairs: n.ReadPairs, RoomUses: roomUses(b, q), MemoryBytes: b.Memory()}
+		ReadPairs: n.ReadPairs, RoomUses: roomUses(b, q), MemoryBytes: b.Memory(), AdviceWordings: n.AdviceWordings}
 }
 
 func loopStatus(b *state.Board, q *wirepb.LoopQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -271,7 +272,8 @@ func why(b *state.Board, q *wirepb.WhyQuery, answer *wirepb.ReadResponse) *board
 	}
 	out := &wirepb.WhyAnswer{}
 	for _, r := range rows {
-		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn, Command: r.Command})
+		out.Rows = append(out.Rows, &wirepb.WhyRow{What: r.What, Who: r.Who, About: r.About, SinceWallMs: r.Since, EndsInMs: r.EndsIn,
+			Command: r.Command, CommandWording: r.Wording})
 	}
 	answer.Answer = &wirepb.ReadResponse_Why{Why: out}
 	return nil

@@ -19,7 +19,8 @@ func viewFor(b *state.Board, actor *boardpb.Actor, q *wirepb.ViewQuery, answer *
 	if refused != nil {
 		return board.Explain(refused)
 	}
-	out := &wirepb.ViewAnswer{Text: v.Text, NotShown: uint64(v.NotShown), MissingPins: uint64(v.MissingPins)}
+	out := &wirepb.ViewAnswer{Text: v.Text, NotShown: uint64(v.NotShown), MissingPins: uint64(v.MissingPins),
+		AdviceFrom: uint32(v.AdviceFrom), AdviceTo: uint32(v.AdviceTo)}
 	if v.Text != "" {
 		out.Tokens = uint32(view.Tokens(utf8.RuneCountInString(v.Text)))
 	}

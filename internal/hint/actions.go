@@ -1,0 +1,139 @@
+package hint
+
+// An Action is something that a hint suggests. In Args and Route, $1 is the first word after the action's name in
+// the template. A part in square brackets is left out if its word is missing or empty.
+//
+// A template may give more words than the action has slots. They are added to the command, and because no route
+// says the same, only the command line's own hints do that.
+type Action struct {
+	Command string // without "raftboard"; empty for an action that is only a flag or a word
+	Args    string
+	Flags   Flags
+	Route   string // relative to the board; an action without one keeps its command over HTTP
+}
+
+// Flags are the global flags that a suggested command takes over from the command that was refused.
+type Flags uint8
+
+// The groups of global flags.
+const (
+	Address   Flags = 1 << iota // --endpoints and the flags of TLS
+	Token                       // --token-file and --token
+	Board                       // -b
+	As                          // --as
+	Loop                        // --loop
+	NeedsLoop                   // --loop LOOP, if the refused command had no loop
+)
+
+const (
+	readsCluster = Address | Token
+	onCluster    = readsCluster | As
+	readsBoard   = readsCluster | Board // everybody gets the same answer
+	onBoard      = readsBoard | As
+	inLoop       = onBoard | Loop
+)
+
+// Actions is a constant: every action, by the name that templates use.
+var Actions = map[string]Action{
+	// Keys.
+	"get":      {"get", "$1", readsBoard, "GET /keys/$1"},
+	"set":      {"set", "$1 VALUE", inLoop, "PUT /keys/$1"},
+	"append":   {"append", "$1 $2", inLoop, "POST /append/$1"},
+	"delete":   {"delete", "$1", onBoard, ""},
+	"list":     {"list", "", readsBoard, "GET /keys"},
+	"dump":     {"dump", "", onBoard, "GET /keys?values"},
+	"history":  {"history", "$1", readsBoard, "GET /history/$1"},
+	"view":     {"view", "$1", onBoard, ""},
+	"schema":   {"schema", "", readsBoard, "GET /schema"},
+	"txn-help": {"txn", "--help", 0, "GET /openapi.json"},
+	"why":      {"why", "$1", readsBoard, "GET /why/$1"},
+	"trace":    {"trace", "[$1]", readsBoard, "GET /trace[?ref=$1]"},
+	"who-read": {"who-read", "$1", readsBoard, "GET /readers?ref=$1"},
+
+	// The queue.
+	"post":          {"post", "$1 VALUE", onBoard, "PUT /keys/$1"},
+	"post-from":     {"post", "--from FILE --key $1", onBoard, ""},
+	"claim":         {"claim", "$1", inLoop, `POST /claims with {"key":$1}`},
+	"claim-next":    {"claim", "--next $1", inLoop, `POST /claims with {"next":$1}`},
+	"claims":        {"claims", "", readsBoard, "GET /claims"},
+	"claims-parked": {"claims", "--parked", readsBoard, "GET /claims?state=parked"},
+	"fail":          {"fail", "$1", inLoop, ""},
+	"force-release": {"release", "$1 --force --reason TEXT", inLoop, `POST /items/release with {"key":$1}`},
+	"reopen":        {"reopen", "$1", onBoard, `POST /items/reopen with {"key":$1}`},
+	"unpark":        {"unpark", "$1", onBoard, `POST /items/unpark with {"key":$1}`},
+	"purge-done":    {"purge", "[-b $2 ]$1 --state done", onBoard, "POST /purge"},
+	"results":       {"results", "", onBoard, ""},
+	"run":           {"run", "", onBoard, ""},
+	"work":          {"work", "$1", onBoard, ""},
+	"loop-open":     {"loop open", "", onBoard, "POST /loops"},
+	"loop-close":    {"loop close", "$1", onBoard, "DELETE /loops/$1"},
+
+	// Phases.
+	"phase-list":              {"phase list", "", readsBoard, "GET /phases"},
+	"phase-definitions":       {"phase list", "-o json", readsBoard, "GET /phases"},
+	"phase-wait":              {"phase read", "$1 --wait 60s", onBoard, "GET /phases/$1?wait_ms=60000"},
+	"phase-lock":              {"phase lock", "$1", inLoop | NeedsLoop, "POST /phases/$1/lock"},
+	"phase-unlock":            {"phase unlock", "$1 --gen $2 --loop $3 --as $4", inLoop, "POST /phases/$1/unlock"},
+	"phase-write":             {"phase write", "$1 PATCH --read $2", inLoop, "POST /phases/$1/write"},
+	"phase-complete":          {"phase complete", "$1[ --as $2]", inLoop, "POST /phases/$1/complete"},
+	"phase-reopen":            {"phase reopen", "$1", onBoard, "POST /phases/$1/reopen"},
+	"phase-conflicts":         {"phase conflicts", "", onBoard, "GET /phase-conflicts"},
+	"phase-conflicts-decided": {"phase conflicts", "--decided", onBoard, "GET /phase-conflicts?decided"},
+	"phase-settle":            {"phase settle", "$1 DATA", Address | Board, "POST /phase-conflicts/$1/settle"}, // a supervisor types it
+	"phase-keep":              {"phase settle", "$1 --keep", onBoard, ""},
+	"phase-audit":             {"phase audit", "", onBoard, "GET /phase-audit"},
+	"phase-export":            {"phase export", "", onBoard, "GET /phase-export"},
+	"execution-list":          {"execution list", "", readsBoard, "GET /executions"},
+	"execution-afresh":        {"execution begin", "ID --fresh-phases", onBoard, "POST /executions and fresh_phases"},
+
+	// The transcript.
+	"transcript-show":          {"transcript show", "", onBoard, "GET /transcript"},
+	"transcript-begin":         {"transcript show", "--accept[ --desk $1][ --thread $2]", onBoard, "GET /transcript and POST /transcript/accept[, desk=$1][, thread=$2]"},
+	"transcript-delta":         {"transcript delta", "", onBoard, "GET /transcript/delta"},
+	"transcript-catch-up":      {"transcript delta", "--catch-up[ --desk $1][ --thread $2]", onBoard, ""},
+	"transcript-accept":        {"transcript accept", "$1", onBoard, ""},
+	"transcript-state":         {"transcript state", "", onBoard, "GET /transcript/state"},
+	"transcript-drop":          {"transcript state", "--drop", onBoard, "DELETE /transcript/state"},
+	"transcript-resolve":       {"transcript resolve", "$1 --raw", onBoard, "GET /transcript/citations/$1?raw"},
+	"transcript-digest":        {"transcript digest", "", onBoard, "GET /transcript/digest"},
+	"transcript-store-digest":  {"transcript digest", "TEXT --from $1 --through $2 --hash $3[ --desk $4][ --thread $5]", onBoard, ""},
+	"transcript-archive":       {"transcript archive", "FILE", onBoard, "POST /transcript/archive"},
+	"transcript-archive-again": {"transcript archive", "", onBoard, "GET /transcript/archive"},
+
+	// Agents and their files.
+	"files-view":  {"files view", "", inLoop, "GET /files"},
+	"member-list": {"member list", "", readsBoard, "GET /members"},
+	"member-end":  {"member end", "NAME", onBoard, "POST /members/end"},
+	"mcp-config":  {"mcp config", "$1", onBoard, ""},
+
+	// Boards.
+	"board-list":     {"board list", "", readsCluster, "GET /v1/boards"},
+	"board-settings": {"board settings", "", readsBoard, "PUT /settings"},
+	"board-compact":  {"board compact", "--before $1", onBoard, "POST /compact"},
+	"board-fork":     {"board fork", "$1 NEWNAME", onCluster, "POST /v1/boards/$1/fork"},
+	"board-delete":   {"board delete", "$1", onCluster, "DELETE /v1/boards/$1"},
+	"board-close":    {"board close", "$1", onCluster, ""},
+	"board-snapshot": {"board snapshot", "", onCluster, ""},
+	"board-import":   {"board import", "FILE", onCluster, ""},
+
+	// The cluster.
+	"status":           {"status", "", readsCluster, "GET /v1/cluster"},
+	"node-list":        {"node list", "", readsCluster, ""},
+	"node-add":         {"node add", "$1", onCluster, ""},
+	"node-remove":      {"node remove", "$1", onCluster, ""},
+	"memory-budget":    {"node settings", "memory_budget=SIZE", onCluster, "PUT /v1/cluster/memory-budget"},
+	"snapshot-save":    {"snapshot save", "$1", onCluster, ""},
+	"snapshot-restore": {"snapshot restore", "FILE", onCluster, ""},
+	"token-list":       {"token list", "", readsCluster, "GET /v1/tokens"},
+	"token-create":     {"token create", "NAME", Address | As, "POST /v1/tokens"}, // it takes an operator's token, not the refused one
+	"token-revoke":     {"token revoke", "ID", onCluster, "DELETE /v1/tokens/ID"},
+	"token-whoami":     {"token whoami", "", onCluster, "GET /v1/whoami"},
+
+	// Parts of the call that the caller repeats.
+	"word":        {Args: "$1", Route: "$1"},
+	"with-loop":   {Args: "--loop $1", Route: "?loop=$1"},
+	"with-cite":   {Args: "--cite $1", Route: "cites: $1"},
+	"with-at":     {Args: "--at", Route: "at"},
+	"with-since":  {Args: "--since $1", Route: "since=$1"},
+	"with-window": {Args: "--window $1", Route: "window=$1"},
+}

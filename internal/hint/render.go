@@ -1,0 +1,144 @@
+package hint
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Shell words a hint with commands.
+func Shell(w *boardpb.Wording) string { return ShellWith(w, nil) }
+
+// GlobalFlags returns the flags that go after a command, each with a space before it.
+type GlobalFlags func(command string, wanted Flags) string
+
+// ShellWith is Shell with global flags in each command.
+func ShellWith(w *boardpb.Wording, flags GlobalFlags) string {
+	return render(w, func(name string, words []word) string { return command(name, words, flags) })
+}
+
+// HTTP words a hint with routes.
+func HTTP(w *boardpb.Wording) string {
+	return render(w, func(name string, words []word) string {
+		a := Actions[name]
+		if a.Route == "" || len(words) > a.slots() {
+			return command(name, words, nil)
+		}
+		route, body, hasBody := strings.Cut(withoutEmptyParts(a.Route, words), " with ")
+		if route = fillSlots(route, words, escapeURL); hasBody {
+			route += " with " + fillSlots(body, words, quoteJSON)
+		}
+		return route
+	})
+}
+
+// HTTPFor words a shell's text with routes if one of the candidates is behind it, and otherwise leaves it as it is.
+func HTTPFor(text string, candidates ...*boardpb.Wording) string {
+	if w := Behind(text, candidates...); w != nil {
+		return HTTP(w)
+	}
+	return text
+}
+
+// Tools words a sentence for a model. Its braces name tools, and wordTool says what the model calls each.
+func Tools(w *boardpb.Wording, wordTool func(tool string) string) string {
+	return render(w, func(name string, _ []word) string { return wordTool(name) })
+}
+
+func command(name string, words []word, flags GlobalFlags) string {
+	a, known := Actions[name]
+	if !known { // a newer node may name it
+		return "{" + name + "}"
+	}
+	form := withoutEmptyParts(a.Args, words)
+	args, given := fillSlots(form, words, Quote), strings.Fields(form)
+	for _, extra := range words[min(a.slots(), len(words)):] {
+		if args += " " + extra.escaped(Quote); extra.literal {
+			given = append(given, extra.text)
+		}
+	}
+	if a.Command == "" {
+		return args
+	}
+	line := "raftboard " + a.Command
+	if flags != nil {
+		line += flags(a.Command, a.Flags.without(given))
+	}
+	if args == "" {
+		return line
+	}
+	return line + " " + strings.TrimPrefix(args, " ")
+}
+
+// without leaves out the flags that a command has already. A command for another principal does not run in the caller's loop.
+func (f Flags) without(given []string) Flags {
+	for flag, covered := range map[string]Flags{"-b": Board, "--loop": Loop | NeedsLoop, "--as": As | Loop} {
+		if slices.Contains(given, flag) {
+			f &^= covered
+		}
+	}
+	return f
+}
+
+// Each pattern is a constant: a slot of an action, an optional part of it, a word that a POSIX shell takes as it
+// is, and a character that has a meaning of its own in a URL or may not stand in one.
+var (
+	slot         = regexp.MustCompile(`\$[1-9]`)
+	optionalPart = regexp.MustCompile(`\[[^]]*]`)
+	plainWord    = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
+	urlSpecial   = regexp.MustCompile(`[^\w@:*./-]`)
+)
+
+func (a Action) slots() (n int) {
+	for _, s := range slot.FindAllString(a.Args, -1) {
+		n = max(n, int(s[1]-'0'))
+	}
+	return n
+}
+
+func wordFor(slot string, words []word) word {
+	if i := int(slot[1] - '1'); i < len(words) {
+		return words[i]
+	}
+	return word{}
+}
+
+func withoutEmptyParts(form string, words []word) string {
+	return optionalPart.ReplaceAllStringFunc(form, func(part string) string {
+		if wordFor(slot.FindString(part), words).text == "" {
+			return ""
+		}
+		return part[1 : len(part)-1]
+	})
+}
+
+func fillSlots(form string, words []word, escape func(string) string) string {
+	return slot.ReplaceAllStringFunc(form, func(s string) string { return wordFor(s, words).escaped(escape) })
+}
+
+// Quote makes any text one word of a POSIX shell.
+func Quote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// escapeURL keeps slashes, because a key in a path keeps them too.
+func escapeURL(text string) string {
+	return urlSpecial.ReplaceAllStringFunc(text, func(char string) (escaped string) {
+		for _, b := range []byte(char) {
+			escaped += fmt.Sprintf("%%%02X", b)
+		}
+		return escaped
+	})
+}
+
+func quoteJSON(text string) string {
+	quoted, _ := json.Marshal(text) // every string can be encoded
+	return string(quoted)
+}

@@ -1,0 +1,97 @@
+package hint
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Each pattern is a constant: an argument of a template, and an action or an argument.
+var (
+	argument = regexp.MustCompile(`\$[a-z][a-z_]*`)
+	mention  = regexp.MustCompile(`\{[a-z][a-z_-]*( [^{}]*)?\}|` + argument.String())
+)
+
+// New makes a hint. It takes one argument for each $name, in the order in which the names first appear.
+func New(template string, args ...any) *boardpb.Wording {
+	w := &boardpb.Wording{Template: template}
+	for _, arg := range args {
+		w.Args = append(w.Args, fmt.Sprint(arg))
+	}
+	return w
+}
+
+// Fill is New for a caller that looks each argument up by its name.
+func Fill(template string, value func(name string) string) *boardpb.Wording {
+	w := &boardpb.Wording{Template: template}
+	for _, name := range Names(template) {
+		w.Args = append(w.Args, value(name))
+	}
+	return w
+}
+
+// Names lists the arguments of a template, each with its $.
+func Names(template string) (names []string) {
+	for _, name := range argument.FindAllString(template, -1) {
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Set gives a result its hint, as text for a shell and as data.
+func Set(r *boardpb.Result, w *boardpb.Wording) *boardpb.Result {
+	r.Hint, r.HintWording = Shell(w), w
+	return r
+}
+
+// Behind returns the candidate that a shell's text was made from. It returns nil if the text was set or replaced as
+// plain text, or if it comes from a node whose wording this program does not know.
+func Behind(text string, candidates ...*boardpb.Wording) *boardpb.Wording {
+	for _, w := range candidates {
+		if w != nil && Shell(w) == text {
+			return w
+		}
+	}
+	return nil
+}
+
+// A word stands in a template after the name of an action.
+type word struct {
+	text    string
+	literal bool // it has no argument in it, so the author of the template has escaped it
+}
+
+func (w word) escaped(escape func(string) string) string {
+	if w.literal {
+		return w.text
+	}
+	return escape(w.text)
+}
+
+// render puts the arguments into a template, and has wordAction word each action. It passes over the template once,
+// so it never reads what an argument holds.
+func render(w *boardpb.Wording, wordAction func(name string, words []word) string) string {
+	names := Names(w.GetTemplate())
+	value := func(name string) string {
+		if i := slices.Index(names, name); i < len(w.Args) {
+			return w.Args[i]
+		}
+		return name
+	}
+	return mention.ReplaceAllStringFunc(w.GetTemplate(), func(found string) string {
+		if found[0] == '$' {
+			return value(found)
+		}
+		fields := strings.Fields(found[1 : len(found)-1])
+		var words []word
+		for _, field := range fields[1:] {
+			words = append(words, word{argument.ReplaceAllStringFunc(field, value), !argument.MatchString(field)})
+		}
+		return wordAction(fields[0], words)
+	})
+}
