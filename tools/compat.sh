@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks this tree against each release in tools/common.sh, which it builds from git history (docs/upgrade.md).
+# Checks this tree against each release in tools/common.sh, which it builds from git history (docs/testing.md).
 #   tools/compat.sh                 everything
 #   tools/compat.sh api             only the Go API and the protocol
 #   tools/compat.sh logs [FLAGS]    only the replay of logs; FLAGS go to go test
@@ -7,7 +7,7 @@
 #   tools/compat.sh faces [FLAGS]   only HTTP, MCP and the names of the Python package; FLAGS go to go test
 #   tools/compat.sh python [FLAGS]  only the released Python client's own tests; FLAGS go to pytest
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
-# RELEASE=COMMIT leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
+# RELEASE=0.2.0 leaves out the other releases. The new binary is $RAFTBOARD_BIN, or is built if that is not set.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
@@ -69,10 +69,10 @@ check_api() {
   apidiff -m -incompatible "$scratch/old.api" "$scratch/new.api" >"$scratch/changes"
   # apidiff exits with 0 whatever it finds. MaxLevel is meant to rise.
   if grep -vE '^- \./fsm(/pb)?\.MaxLevel: value changed' "$scratch/changes"; then
-    echo "these changes break programs written against $release: keep the old names and add new ones beside them" >&2
+    echo "these changes break programs written against $number: keep the old names and add new ones beside them" >&2
     exit 1
   fi
-  echo "the Go API and the protocol are compatible with $release"
+  echo "the Go API and the protocol are compatible with $number"
 }
 
 check_logs() {
@@ -115,14 +115,14 @@ check_python() {
     -k 'not test_it_installs' "$@")
 }
 
-if [[ ! ${1:-all} =~ ^(all|api|logs|test|faces|python|binary)$ || " ${releases[*]} " != *" ${RELEASE:-${releases[0]}} "* ]]; then
-  echo "usage: [RELEASE=COMMIT] tools/compat.sh [api | binary | logs|test|faces|python [FLAGS]]; the releases are ${releases[*]}" >&2
+if [[ ! ${1:-all} =~ ^(all|api|logs|test|faces|python|binary)$ || " ${release_numbers[*]} " != *" ${RELEASE:-${release_numbers[0]}} "* ]]; then
+  echo "usage: [RELEASE=NUMBER] tools/compat.sh [api | binary | logs|test|faces|python [FLAGS]]; the releases are ${release_numbers[*]}" >&2
   exit 2
 fi
 for index in "${!releases[@]}"; do
-  release=${releases[index]}
-  [ "$release" = "${RELEASE:-$release}" ] || continue
-  echo "-- against $release (${SECONDS}s)" >&2
+  release=${releases[index]} number=${release_numbers[index]}
+  [ "$number" = "${RELEASE:-$number}" ] || continue
+  echo "-- against $number (${SECONDS}s)" >&2
   old=$cache/tree-$release-$(checksum "$testdata" cmd/raftboard/ports_test.go)
   binary=$cache/released-$release.bin
   once "$old" unpack
