@@ -123,7 +123,7 @@ func (a *app) filesCreateCommand() *cobra.Command {
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileCreate{FileCreate: &boardpb.FileCreate{Path: args[0], Text: text}}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
+	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
 	return c
 }
 
@@ -172,7 +172,7 @@ raftboard files insert /shared_memory/steps.md 0 "Steps" --loop $LOOP`,
 			op := &boardpb.FileInsert{Path: args[0], InsertLine: &line, InsertText: text}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileInsert{FileInsert: op}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
+	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
 	return c
 }
 
@@ -188,7 +188,7 @@ func (a *app) filesAppendCommand() *cobra.Command {
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileAppend{FileAppend: &boardpb.FileAppend{Path: args[0], Text: text}}})
 		}})
-	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
+	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
 	return c
 }
 

@@ -25,8 +25,9 @@ func (a *app) boardSnapshotCommand() *cobra.Command {
 		Long: `The file has history, leases, loops and events, and ends with a checksum. It holds every
 acknowledged write, so it needs a majority of nodes; --consistency stale takes what one node has. An
 existing file is never replaced.`,
-		Example: `raftboard board snapshot default --to default.jsonl`,
-		Args:    cobra.MaximumNArgs(1),
+		Example: `raftboard board create vega
+raftboard board snapshot vega --to vega.jsonl`,
+		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			b, err := a.boardOf(ctx, args)
 			if err != nil {
@@ -160,8 +161,9 @@ func (a *app) boardForkCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "fork NAME NEWNAME", Short: "Copy a board, as it is now or as it was at a rev (operators only)",
 		Long: `The copy has the keys, their history and the items, but no loops, counters or events. Items that
 were held are free.`,
-		Example: `raftboard board fork default retry`,
-		Args:    cobra.ExactArgs(2),
+		Example: `raftboard board create orion
+raftboard board fork orion orion-retry`,
+		Args: cobra.ExactArgs(2),
 		Run: func(ctx context.Context, args []string) error {
 			return a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *client.Client) (*boardpb.Result, error) {
 				return c.ForkBoard(ctx, args[0], args[1], at)
@@ -183,8 +185,9 @@ func (a *app) boardReplayCommand() *cobra.Command {
 	return cli.Leaf(cli.Verb{Use: "replay FILE", Short: "Check a saved board without a server, and print its checksum",
 		Long: `The checksum equals the digest that "raftboard board describe" showed at that rev. A file that was
 cut short or changed is refused.`,
-		Example: `raftboard board snapshot default --to check.jsonl
-raftboard board replay check.jsonl`,
+		Example: `raftboard board create lyra
+raftboard board close lyra --yes
+raftboard board replay lyra.jsonl`,
 		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
 			_, head, err := a.replayed(args[0])

@@ -80,8 +80,9 @@ func (a *app) boardImportCommand() *cobra.Command {
 	var yes cli.ConfirmFlags
 	c := cli.Leaf(cli.Verb{Use: "import FILE", Short: "Restore a board that board snapshot or board close saved (operators only)",
 		Long: whatARestoreDoes,
-		Example: `raftboard board snapshot default --to saved.jsonl
-raftboard board import saved.jsonl --dry-run`,
+		Example: `raftboard board create juno
+raftboard board snapshot juno --to juno.jsonl
+raftboard board import juno.jsonl --yes`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			c, err := a.remote.Connect(ctx)

@@ -73,7 +73,7 @@ func VariableOf(f *pflag.Flag) string {
 func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.SortFlags = false // help lists the everyday ones first
 	fs.StringSliceVar(&g.Endpoints, "endpoints", []string{"127.0.0.1:8970"}, "the gRPC addresses of nodes; with several, commands survive the loss of one")
-	fs.StringVarP(&g.Board, "board", "b", "default", "the board to work on")
+	fs.StringVarP(&g.Board, "board", "b", "default", "the name of the board to work on")
 	fs.StringVar(&g.Loop, "loop", "", "act in this loop, the session that holds your leases; claim and loop open print its id")
 	fs.StringVar(&g.As, "as", "", "act under this name, or as NAME:ROLE with only that role (default: your user name)")
 	fs.StringVarP(&g.output, "output", "o", "table", "print in this form: "+strings.Join(render.Forms(), ", "))

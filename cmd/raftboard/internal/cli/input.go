@@ -31,7 +31,7 @@ const patchField = "patch"
 // DeclareFile is for phases, whose data is an object and never text.
 func (v *ValueFlags) DeclareFile(fs *pflag.FlagSet) {
 	v.Field = patchField
-	fs.StringVar(&v.File, "file", "", "read the value from this file, or - for standard input")
+	fs.StringVar(&v.File, "file", "", "read the input from this file, or - for standard input")
 }
 
 // source returns the input that holds the value: - or @FILE or --file. It is "" for a literal argument.

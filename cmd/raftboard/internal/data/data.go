@@ -104,7 +104,7 @@ date | raftboard append findings/log - --text`,
 	lease.DeclareClaim(c.Flags())
 	c.Flags().StringVar(&source, "source", "", "record where the value comes from, such as a URL or a tool")
 	c.Flags().StringVar(&summary, "summary", "", "record a one-line summary of at most 200 characters")
-	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; needs a unique namespace, such as findings/*")
+	c.Flags().BoolVar(&unique, "unique", false, "add nothing if the key has an equal value; works only in unique namespaces, such as findings/*")
 	cli.CiteFlag(c.Flags(), &cites)
 	c.ValidArgsFunction = a.completer.Keys
 	return c

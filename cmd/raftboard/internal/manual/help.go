@@ -1,9 +1,9 @@
 package manual
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -138,7 +138,11 @@ func describeFlags(fs *pflag.FlagSet) (all []flagHelp) {
 			usage = "-" + f.Shorthand + ", " + usage
 		}
 		if !slices.Contains([]string{"", "[]", "false", "0", "0s"}, f.DefValue) {
-			text += fmt.Sprintf(" (default %s)", strings.Replace(strings.Trim(f.DefValue, "[]"), "h0m0s", "h", 1))
+			byDefault := strings.Replace(strings.Trim(f.DefValue, "[]"), "h0m0s", "h", 1)
+			if value == "string" {
+				byDefault = strconv.Quote(byDefault)
+			}
+			text += " (default " + byDefault + ")"
 		}
 		if variable := cli.VariableOf(f); variable != "" {
 			text += " [$" + variable + "]"

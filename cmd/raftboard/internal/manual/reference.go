@@ -13,7 +13,7 @@ import (
 
 const (
 	pageWidth = 140 // columns
-	sharedBy  = 3   // a flag that means the same in this many commands is explained once
+	sharedBy  = 4   // a flag that means the same in this many commands is explained once
 )
 
 // reference is the Markdown page while it is being written.
@@ -120,7 +120,7 @@ func prose(text string) string {
 func markdown(text string) string {
 	return literal.ReplaceAllStringFunc(text, func(code string) string {
 		if strings.HasPrefix(code, "[$") {
-			return "(`" + strings.Trim(code, "[]") + "`)"
+			return "[`" + strings.Trim(code, "[]") + "`]"
 		}
 		return "`" + strings.Trim(code, "`\"") + "`"
 	})

@@ -206,7 +206,7 @@ raftboard phase write notes '{"summary":"ok"}' --read 0`,
 	c.Flags().BoolVar(&op.Replace, "replace", false, "replace all the data with PATCH")
 	c.Flags().BoolVar(&op.Complete, "complete", false, "complete the phase in the same commit")
 	c.Flags().StringSliceVar(&op.DeleteKeys, "delete", nil, "delete these top-level keys")
-	c.Flags().StringSliceVar(&inputs, "input", nil, "record that you built on this PHASE@VERSION of another phase")
+	c.Flags().StringSliceVar(&inputs, "input", nil, "record that you built on this PHASE@VERSION of a phase that it needs")
 	return c
 }
 
@@ -239,7 +239,7 @@ raftboard phase complete draft`,
 			return a.phase(ctx, "completed "+args[0], &boardpb.Command{Op: &boardpb.Command_PhaseComplete{PhaseComplete: op}})
 		}})
 	c.Flags().Uint64Var(&gen, "gen", 0, "the generation of your lock, if you hold it")
-	c.Flags().StringSliceVar(&inputs, "input", nil, "record that you built on this PHASE@VERSION of another phase")
+	c.Flags().StringSliceVar(&inputs, "input", nil, "record that you built on this PHASE@VERSION of a phase that it needs")
 	return c
 }
 

@@ -88,7 +88,7 @@ func (a *app) acceptCommand() *cobra.Command {
 code is 4: ask for the delta again.`,
 		Example: `raftboard transcript show --accept --as lead
 raftboard transcript post "The cache is slow." --as scout
-TOKEN=$(raftboard transcript delta --as lead -o 'template={{.token}}')
+TOKEN=$(raftboard transcript delta --as lead -o json | grep -o 'General@[0-9#]*')
 raftboard transcript accept "$TOKEN" --as lead`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {

@@ -65,7 +65,7 @@ raftboard transcript post 'How large?' --to 1 --as lead`,
 			return a.console.PrintResult(r, fmt.Sprintf("posted %s  rev %d", r.GetKey(), r.GetRev()))
 		}})
 	c.Flags().Uint64Var(&to, "to", 0, "reply to the message with this number")
-	c.Flags().StringVar(&file, "file", "", "read the text from this file, or - for standard input")
+	c.Flags().StringVar(&file, "file", "", "read the input from this file, or - for standard input")
 	c.Flags().StringVar(&o.Label, "label", "", "show this name beside your own")
 	c.Flags().BoolVar(&o.Person, "person", false, "post as a person, whose messages do not count in the standings")
 	deskFlag(c, &o.Desk)
