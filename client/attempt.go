@@ -34,6 +34,35 @@ const (
 // out an election several times over.
 const closingTime = time.Minute
 
+// Finish ends the work on an item as Board.Work does when its function returns done and failure. It
+// completes the item, fails it so that it is free after retryAfter, parks it for a Permanent failure, or
+// gives it back for one that wraps ErrStopWork or comes after the end of ctx. It returns at most 3 s after ctx ends.
+//
+// The Result answers the command that ended the lease; it is nil if none did. The error is the first
+// refusal, so both are set if the board refuses a result and Finish then fails, parks or gives back the item.
+func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter time.Duration) (outcome AttemptOutcome, res *boardpb.Result, err error) {
+	w := &worker{b: l.loop.b, working: ctx, retryAfter: func(*Lease) time.Duration { return retryAfter }}
+	w.claiming, w.stopClaiming = context.WithCancel(ctx)
+	w.stopClaiming() // this is the last item of a worker that drains
+	w.onAnswer = func(got *boardpb.Result, refused error) {
+		if refused == nil {
+			res = got
+		} else if err == nil && !errors.Is(refused, ErrNotActive) { // feature level 1 fails what it cannot park
+			err = refused
+		}
+	}
+	ended, _ := w.finish(ctx, l, done, failure)
+	return ended.Outcome, res, err
+}
+
+// finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
+func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
+	if err != nil {
+		return w.settle(lease, err), nil
+	}
+	return w.complete(holding, lease, done)
+}
+
 // settle ends a lease whose work function returned an error.
 func (w *worker) settle(lease *Lease, err error) Attempt {
 	switch {
@@ -59,10 +88,10 @@ func (l *Lease) attemptWith(outcome AttemptOutcome, err error) Attempt {
 // worker drains, the same command claims the next item. If that claim is refused, the slot's own next
 // claim meets the refusal again and deals with it.
 func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ Attempt, next *Lease) {
-	if err := checkResultSize(done.Result); err != nil {
-		return w.notCompleted(lease, err), nil
-	}
 	err := w.insist(lease, func(ctx context.Context) (res *boardpb.Result, err error) {
+		if err := checkResultSize(done.Result); err != nil {
+			return nil, err
+		}
 		if w.claiming.Err() != nil {
 			return lease.Complete(ctx, done.Result, done.ResultsKey)
 		}
@@ -152,6 +181,9 @@ func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Resul
 		ctx, cancel := w.callContext(closingTime)
 		res, err := lenient(send(ctx))
 		cancel()
+		if w.onAnswer != nil {
+			w.onAnswer(requireOK(res, err))
+		}
 		if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK { // a hook can answer with a conflict
 			return errors.New(res.Message)
 		}
@@ -200,13 +232,6 @@ func (w *worker) record(lease *Lease) *boardpb.Lease {
 	defer cancel()
 	got, _, _ := w.b.Get(ctx, lease.Key(), ReadOptions{})
 	return got.GetLease()
-}
-
-func (w *worker) retryAfter(lease *Lease) time.Duration {
-	if w.opts.RetryAfter > 0 {
-		return w.opts.RetryAfter
-	}
-	return lease.RetryAfter()
 }
 
 // maxReason is how many bytes of valid UTF-8 a failure may carry.

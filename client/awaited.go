@@ -3,39 +3,55 @@ package client
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
 )
 
-// DeletedMeanwhile compares two answers to the same claim. If the first says that an item is blocked, and
-// the second grants its key without an item, it returns the refusal that the caller should get after giving
-// the grant back. Otherwise it returns nil. Loop.Claim does this by itself; it is for callers of Loop.Do.
-//
-// The board refuses such a claim only while it waits there, and only from feature level 3 on.
-func DeletedMeanwhile(first, second *boardpb.Result) *boardpb.Result {
-	key := first.GetKey()
-	asLock := func(r *boardpb.Result) bool { return r.GetKey() == key && r.GetVersion() == 0 && !r.GetValueGone() }
-	if first.GetField() != "blocked" || second.GetOutcome() != boardpb.Outcome_OUTCOME_OK || !asLock(second) && !slices.ContainsFunc(second.Results, asLock) {
-		return nil
-	}
-	return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: "awaited", Rev: second.Rev,
-		Message: key + " was deleted while this claim waited for it; nothing was claimed",
-		Hint:    "take other work, or see who deleted it: raftboard history " + key}
+// WithOnWait makes a claim call notify before it begins to wait, with the answer that says what is in
+// its way. The context is for one wait: a claim that is repeated with it, for example in a new loop,
+// continues that wait and does not call notify again.
+func WithOnWait(ctx context.Context, notify func(inTheWay *boardpb.Result)) context.Context {
+	return context.WithValue(ctx, waitKey, &awaited{notify: notify})
 }
 
-// unlessDeleted gives back a grant that DeletedMeanwhile refuses.
-func unlessDeleted(ctx context.Context, first *boardpb.Result, ans answer) answer {
-	refused := DeletedMeanwhile(first, ans.result)
-	if refused == nil {
+// awaited remembers why a claim began to wait.
+type awaited struct {
+	notify func(*boardpb.Result)
+	first  atomic.Pointer[boardpb.Result]
+}
+
+func awaitedIn(ctx context.Context) *awaited {
+	if a, ok := ctx.Value(waitKey).(*awaited); ok {
+		return a
+	}
+	return &awaited{}
+}
+
+func (a *awaited) begin(inTheWay *boardpb.Result) {
+	if a.first.CompareAndSwap(nil, inTheWay) && a.notify != nil {
+		a.notify(inTheWay)
+	}
+}
+
+// unlessDeleted gives a grant back and refuses the claim, if it waited for a blocked item and got the key
+// without one. The board does so only while the claim waits there, and only from feature level 3 on.
+func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
+	first, res := a.first.Load(), ans.result
+	key := first.GetKey()
+	asLock := func(r *boardpb.Result) bool { return r.GetKey() == key && r.GetVersion() == 0 && !r.GetValueGone() }
+	if first.GetField() != "blocked" || res.GetOutcome() != boardpb.Outcome_OUTCOME_OK || !asLock(res) && !slices.ContainsFunc(res.Results, asLock) {
 		return ans
 	}
 	for i, lease := range ans.leases {
-		if ans.result.Renewed || len(ans.result.Results) > 0 && ans.result.Results[i].Renewed {
+		if res.Renewed || len(res.Results) > 0 && res.Results[i].Renewed {
 			continue // the loop held it before
 		}
 		if _, err := lease.GiveBack(ctx); err != nil {
 			lease.LetGo()
 		}
 	}
-	return answer{result: refused}
+	return answer{result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: "awaited", Rev: res.Rev,
+		Message: key + " was deleted while this claim waited for it; nothing was claimed",
+		Hint:    "take other work, or see who deleted it: raftboard history " + key}}
 }

@@ -29,6 +29,8 @@ type ClaimOptions struct {
 // board, in the order of arrival, across changes of the leader and lost connections. It is
 // granted in the commit that frees the key. If that does not come in time, the outcome is timeout.
 // When the board has no room for another wait, the claim polls instead, behind those that wait there.
+// The client confirms a grant that it waited for. If the program has died meanwhile, the key is free
+// again within 5 s and has used no attempt; that needs feature level 2.
 //
 // ctx is the context of the work and not of the call alone: when it ends, the lease is
 // let go and runs out. So derive it, and cancel it when the work function returns. If
@@ -92,13 +94,7 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 		ctx, cancel = context.WithTimeout(ctx, opts.Timeout)
 		defer cancel()
 	}
-	var ans answer
-	var err error
-	if stringFrom(ctx, identityKey) != "" { // of the caller's: one command alone may go under it
-		ans, err = l.submit(ctx, work, waiting(cmd, opts.Wait))
-	} else {
-		ans, err = l.claimWithin(ctx, work, cmd, opts.Wait, 0)
-	}
+	ans, err := l.claimWithin(ctx, work, cmd, opts.Wait)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -202,19 +198,33 @@ func (l *Loop) adopt(work context.Context, cmd *boardpb.Command, ans answer) (le
 }
 
 // disownLater runs disown and then after in the background, unless the client closes.
-func (l *Loop) disownLater(cmd *boardpb.Command, after func()) (started bool) {
-	l.disowning.Add(1)
-	if started = l.c.start(func() { defer l.disowning.Done(); defer after(); l.disown(cmd) }); !started {
-		l.disowning.Done()
+func (l *Loop) disownLater(cmd *boardpb.Command, after func(settled bool)) (started bool) {
+	done := make(chan struct{})
+	l.disowning.Store(cmd, done)
+	leave := func() { l.disowning.Delete(cmd); close(done) }
+	if started = l.c.start(func() { defer leave(); after(l.disown(cmd)) }); !started {
+		leave()
 	}
 	return started
+}
+
+// awaitDisowning waits a little for the claims whose callers have left.
+func (l *Loop) awaitDisowning(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, partingTime)
+	defer cancel()
+	for _, done := range l.disowning.Range {
+		select {
+		case <-done.(chan struct{}):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // disown finds out what became of a claim whose caller left, under the same identity,
 // and gives back what it was granted. It owns the claim's seq until it knows: a floor
 // above it would tell the server that the grant was acknowledged, and keepalives would
 // then hold it for ever. It ends with an answer or with the client.
-func (l *Loop) disown(cmd *boardpb.Command) {
+func (l *Loop) disown(cmd *boardpb.Command) (settled bool) {
 	defer l.win.finish(cmd.Seq)
 	for n := 0; ; n++ {
 		ans, err := l.settle(cmd)
@@ -224,13 +234,13 @@ func (l *Loop) disown(cmd *boardpb.Command) {
 				l.giveBack(g.key, g.res.Generation)
 			}
 			l.unlockUnawaited(cmd.GetPhaseLock(), ans.result)
-			return
+			return true
 		}
 		if concurrent.Closed(l.ended) {
-			return
+			return false
 		}
 		if CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE || l.c.rest(l.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
-			return
+			return false
 		}
 	}
 }

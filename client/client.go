@@ -258,6 +258,7 @@ type contextKey int
 const (
 	callIDKey contextKey = iota + 1
 	identityKey
+	waitKey
 )
 
 // WithCallID gives the calls made with ctx a call_id: opaque, at most 128 bytes, shown

@@ -18,21 +18,20 @@ import (
 // Its writes go to the server even when it is lost. They are fenced there: the server's
 // refusal is the truth, and tells who holds the key now.
 type Lease struct {
-	loop        *Loop
-	id          leaseID
-	claimed     *boardpb.Result // the answer that granted it
-	value       []byte
-	previous    []*boardpb.Previous
-	attempts    uint32
-	duration    time.Duration
-	grantSeq    uint64 // 0: granted under a key, so acknowledged by nature
-	version     uint64
-	provisional bool // a wait got it, and it lapses early unless it is renewed
-	ctx         context.Context
-	cancel      context.CancelCauseFunc
-	stopFollow  func() bool // stops watching the context of the work
-	lost        chan struct{}
-	inDoubt     atomic.Bool // it may have ended without the board saying so
+	loop       *Loop
+	id         leaseID
+	claimed    *boardpb.Result // the answer that granted it
+	value      []byte
+	previous   []*boardpb.Previous
+	attempts   uint32
+	duration   time.Duration
+	grantSeq   uint64 // 0: granted under a key, so acknowledged by nature
+	version    uint64
+	ctx        context.Context
+	cancel     context.CancelCauseFunc
+	stopFollow func() bool // stops watching the context of the work
+	lost       chan struct{}
+	inDoubt    atomic.Bool // it may have ended without the board saying so
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -249,12 +248,11 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 		have.until(sentAt.Add(left))
 		return have
 	}
-	provisional := cmd.GetClaimNext().GetConfirmMs() > 0
 	lease := &Lease{
 		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
 		duration: duration, grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
-		// Keepalives may not cover a lease that was let go and claimed again, nor one that had to be confirmed.
-		explicit: g.res.Renewed || provisional, provisional: provisional,
+		// Keepalives may not cover a lease that was let go and claimed again, nor one that Do got and nobody has confirmed.
+		explicit: g.res.Renewed || cmd.GetClaimNext().GetConfirmMs() > 0,
 	}
 	if lease.duration <= 0 {
 		lease.duration = left

@@ -23,8 +23,8 @@ type Loop struct {
 	win      *window
 	care     care // of the keeper
 
-	disowning sync.WaitGroup // claims whose callers left, until their grants are given back
-	granting  sync.Mutex     // two answers may carry the same grant, and must get the same Lease
+	disowning sync.Map   // claims whose callers left, each with a channel that is closed once its grants are given back
+	granting  sync.Mutex // two answers may carry the same grant, and must get the same Lease
 
 	mu     sync.Mutex
 	leases map[*Lease]bool
@@ -138,7 +138,11 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	cmd.Loop = l.id
 	if waitOf(cmd) > 0 {
-		return l.await(ctx, work, cmd)
+		ans, err := l.await(ctx, cmd, true)
+		if err == nil {
+			ans.leases = l.adopt(work, cmd, ans)
+		}
+		return ans, err
 	}
 	if key := stringFrom(ctx, identityKey); l.attached || key != "" {
 		ans, err := l.b.submitKeyed(ctx, cmd)
@@ -147,7 +151,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 			ans.leases = l.adopt(work, cmd, ans)
 			l.check(ans.result)
 		case errors.Is(err, ErrUnknown) && grants(cmd) && !l.attached:
-			l.disownLater(cmd, func() {})
+			l.disownLater(cmd, func(bool) {})
 		}
 		return ans, err
 	}
@@ -161,7 +165,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	cmd.Seq, cmd.Floor = seq, floor
 	ans, err := l.b.submit(ctx, cmd)
 	if errors.Is(err, ErrUnknown) {
-		if grants(cmd) && l.disownLater(cmd, func() {}) {
+		if grants(cmd) && l.disownLater(cmd, func(bool) {}) {
 			return ans, err // disown finishes the seq: until then the floor stays below it
 		}
 		l.win.finish(seq)
@@ -233,6 +237,7 @@ func (l *Loop) Leases() []*Lease {
 // Close ends the loop on the server, which frees what it still holds, and stops renewing
 // it. Calls in flight should have returned before. A loop that ended already is no error.
 func (l *Loop) Close(ctx context.Context) error {
+	l.awaitDisowning(ctx) // closing the loop before an unawaited item is given back would cost it an attempt
 	ans, err := l.submit(ctx, ctx, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: l.id}}})
 	l.mu.Lock()
 	held, first := l.held(), !l.over

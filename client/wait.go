@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -45,10 +46,10 @@ func (l *Loop) WaitForNewsAfter(ctx context.Context, rev uint64, wait time.Durat
 
 // await sends a claim that stays on the board until what is in its way is gone, or a wait for news. Its identity is a
 // key and not a seq: a seq that is open for minutes would hold back the floor of the loop, and
-// with it the loop's other calls.
-func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
+// with it the loop's other calls. With timed, the answer tells closely when a lease that it grants will end.
+func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool) (answer, error) {
 	key, release := l.c.keyFor(ctx)
-	cmd.IdempotencyKey = key
+	cmd.Loop, cmd.IdempotencyKey = l.id, key
 	l.b.address(ctx, cmd)
 	until := time.Now().Add(waitOf(cmd))
 	// Every answer earns a new deadline, because the grace of an election may stretch the wait.
@@ -68,7 +69,7 @@ func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, e
 		}
 		ans, err = ask()
 	}
-	if err == nil && len(granted(cmd, ans.result)) > 0 && time.Since(ans.sentAt) > timeLeft(ans.result)/10 {
+	if timed && err == nil && len(granted(cmd, ans.result)) > 0 && time.Since(ans.sentAt) > timeLeft(ans.result)/10 {
 		// The lease began somewhere within that time, and only the board knows where. The same
 		// command again answers what is left of it.
 		ans, err = ask()
@@ -77,13 +78,24 @@ func (l *Loop) await(ctx, work context.Context, cmd *boardpb.Command) (answer, e
 		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, errors.Unwrap(err), "it waited on the board, and then no node told what became of it")
 	}
 	if err != nil {
-		l.disownLater(cmd, release)
-		return ans, err
+		return ans, l.withdraw(ctx, cmd, release, err)
 	}
 	release()
-	ans.leases = l.adopt(work, cmd, ans)
 	l.check(ans.result)
 	return ans, nil
+}
+
+// withdraw disowns a command that await gave up with err, and returns the error for its caller. The
+// process of an attached loop may exit once it has cancelled a claim, so withdraw waits a little for it.
+func (l *Loop) withdraw(ctx context.Context, cmd *boardpb.Command, release func(), err error) error {
+	var withdrawn atomic.Bool
+	l.disownLater(cmd, func(settled bool) { release(); withdrawn.Store(settled) })
+	if l.attached && grants(cmd) && errors.Is(ctx.Err(), context.Canceled) {
+		if l.awaitDisowning(l.c.ctx); withdrawn.Load() {
+			return unanswered(boardpb.Proposed_PROPOSED_NO, ctx.Err(), "the claim was cancelled")
+		}
+	}
+	return err
 }
 
 // settle finds out what became of a claim whose caller left. One that waits is ended.

@@ -56,12 +56,14 @@ func (ws *waitLines) pollInterval() time.Duration {
 }
 
 // search sends a claim, and returns its answer and the command that got it. Below feature level 2 a
-// node looks at only a part of a long queue and says where to go on, and search goes on there.
+// node looks at only a part of a long queue and says where to go on, and search goes on there,
+// unless the command has the caller's own idempotency key.
 func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, *boardpb.Command, error) {
 	for {
 		ans, err := l.submit(ctx, work, cmd)
 		next := cmd.GetClaimNext()
-		if err != nil || next == nil || ans.result.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || ans.result.Next <= next.After {
+		if err != nil || next == nil || ans.result.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || ans.result.Next <= next.After ||
+			stringFrom(ctx, identityKey) != "" {
 			return ans, cmd, err
 		}
 		cmd = waiting(cmd, waitOf(cmd))
@@ -69,40 +71,42 @@ func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	}
 }
 
-// claimWithin claims, and waits if that can help: on the board if there is room, else by polling.
-// With confirm, the next item that a wait on the board is granted lapses after that time unless it is renewed.
-func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait, confirm time.Duration) (answer, error) {
+// claimWithin is the path of every claim. It waits only if a claim that does not wait has shown that
+// this can help, because the grant to a waiting claim takes another commit to confirm.
+func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
+	if wait > 0 && stringFrom(ctx, identityKey) != "" { // only one claim may go under the caller's key
+		return l.waitOnBoard(ctx, work, cmd, wait)
+	}
 	ans, last, err := l.search(ctx, work, cmd)
-	if err != nil || wait == 0 || !passes(ans.result) {
+	if wait == 0 {
 		return ans, err
 	}
-	first, until := ans.result, time.Now().Add(wait)
+	cause, until := awaitedIn(ctx), time.Now().Add(wait)
+	for err == nil && passes(ans.result) {
+		cause.begin(ans.result)
+		if ans, err = l.waitInLine(ctx, work, cmd, last, until); err != nil || !lapsed(ans.result) {
+			break
+		}
+		ans, last, err = l.search(ctx, work, waiting(cmd, 0)) // the grant came while this program was suspended or cut off
+	}
+	return cause.unlessDeleted(ctx, ans), err
+}
+
+// waitInLine waits on the board if there is room, and otherwise polls. last is the command that ended the search for cmd.
+func (l *Loop) waitInLine(ctx, work context.Context, cmd, last *boardpb.Command, until time.Time) (answer, error) {
 	line, leave := l.b.lines.join(cmd)
 	defer leave()
 	limited := cmd.GetClaimNext() != nil // claims of a key keep their order of arrival as far as possible
 	if !limited || line.onBoard.tryTake() {
-		ans, err = l.waitOnBoard(ctx, work, last, wait, confirm)
+		ans, err := l.waitOnBoard(ctx, work, last, max(time.Until(until), time.Millisecond))
 		if limited {
 			line.onBoard.give()
 		}
 		if err != nil || !noRoomToWait(ans.result) {
-			return unlessDeleted(ctx, first, ans), err
+			return ans, err
 		}
 	}
-	ans, err = l.poll(ctx, work, cmd, line, until)
-	return unlessDeleted(ctx, first, ans), err
-}
-
-func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait, confirm time.Duration) (answer, error) {
-	waits := waiting(cmd, wait)
-	if confirm > 0 {
-		waits.GetClaimNext().ConfirmMs = wholeMillis(confirm)
-	}
-	ans, _, err := l.search(ctx, work, waits)
-	if confirm > 0 && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE { // at feature level 1 every grant counts
-		return l.waitOnBoard(ctx, work, cmd, wait, 0)
-	}
-	return ans, err
+	return l.poll(ctx, work, cmd, line, until)
 }
 
 func noRoomToWait(res *boardpb.Result) bool {

@@ -61,7 +61,7 @@ const (
 	idle     = time.Second
 )
 
-// partingTime is how long a stopping worker waits for an answer that it can do without.
+// partingTime is how long a caller that is stopping waits for an answer that it can do without.
 const partingTime = 3 * time.Second
 
 // Work works on items until ctx ends: it waits for the next item, runs fn, and completes the item
@@ -84,6 +84,10 @@ func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Cont
 	}
 	w := &worker{b: b, opts: opts, fn: fn, began: time.Now(), waiting: newTurn(),
 		started: make(chan struct{}), ranDry: make(chan struct{}, 1)}
+	w.retryAfter = (*Lease).RetryAfter
+	if opts.RetryAfter > 0 {
+		w.retryAfter = func(*Lease) time.Duration { return opts.RetryAfter }
+	}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	defer w.stopClaiming()
 	working, abort := context.WithCancel(context.WithoutCancel(ctx))
@@ -125,6 +129,9 @@ type worker struct {
 	opts  WorkOptions
 	fn    func(context.Context, *Lease) (Done, error)
 	began time.Time
+
+	retryAfter func(*Lease) time.Duration   // of a failed item
+	onAnswer   func(*boardpb.Result, error) // if set, it hears each answer to a command that is to end a lease
 
 	claiming     context.Context // ends when no more items are to be claimed
 	stopClaiming context.CancelFunc
@@ -238,10 +245,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 	}()
 	done, err := w.fn(ctx, lease)
 	returned = true
-	if err != nil {
-		return w.settle(lease, err), nil
-	}
-	return w.complete(holding, lease, done)
+	return w.finish(holding, lease, done, err)
 }
 
 func (w *worker) claimOp() *boardpb.ClaimNext {
@@ -251,22 +255,18 @@ func (w *worker) claimOp() *boardpb.ClaimNext {
 // next claims the next item, and waits for one if none is ready.
 func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 	claim := func(ctx context.Context, wait time.Duration) (*Lease, error) {
-		send := func(op *boardpb.ClaimNext) (answer, error) {
-			return loop.claimWithin(ctx, holding, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}}, wait, w.confirmTime())
+		send := func(op *boardpb.ClaimNext) (*Lease, error) {
+			lease, res, err := loop.claim(ctx, holding, ClaimOptions{Wait: wait}, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
+			_, err = lenient(res, err)
+			return lease, err
 		}
 		op := w.claimOp()
-		ans, err := send(op)
-		if op.MaxAttempts > 0 && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+		lease, err := send(op)
+		if op.MaxAttempts > 0 && errors.Is(err, ErrNotActive) {
 			w.limitRefused.Store(new(time.Now()))
-			ans, err = send(w.claimOp())
+			return send(w.claimOp())
 		}
-		if len(ans.leases) > 0 {
-			return w.confirm(ans.leases[0]), nil
-		}
-		if err == nil {
-			_, err = refusal(ans.result)
-		}
-		return nil, err
+		return lease, err
 	}
 	// A claim that is under way when the worker stops gets its answer, or its item would lose an attempt.
 	ctx, cancel := outlast(w.claiming, partingTime)
@@ -293,29 +293,6 @@ func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 	return lease, err
 }
 
-// confirmTime is how long the grant to a waiting slot lasts until the slot confirms it. If the worker has
-// died in its wait, the item is free again after that time, and has used no attempt.
-func (w *worker) confirmTime() time.Duration {
-	const longest = 5 * time.Second
-	if w.opts.Duration > 0 {
-		return min(w.opts.Duration/2, longest)
-	}
-	return longest
-}
-
-// confirm gives a grant its whole duration. If that fails, it gives the item back and returns nil.
-func (w *worker) confirm(lease *Lease) *Lease {
-	if !lease.provisional {
-		return lease
-	}
-	if w.insist(lease, func(ctx context.Context) (*boardpb.Result, error) { return lease.Heartbeat(ctx, 0) }) == nil {
-		return lease
-	}
-	w.giveBack(lease, nil)
-	lease.LetGo()
-	return nil
-}
-
 // outlast returns a context that ends d after its parent, or d from now if the parent has ended.
 func outlast(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
@@ -335,15 +312,6 @@ func (w *worker) close(loop *Loop) {
 	}
 	ctx, cancel := w.callContext(w.b.c.cfg.Timeout)
 	defer cancel()
-	// An unanswered claim or completion may have been granted an item. Closing the loop before that item
-	// has been given back would cost it an attempt.
-	givenBack := make(chan struct{})
-	go func() { loop.disowning.Wait(); close(givenBack) }()
-	select {
-	case <-givenBack:
-	case <-time.After(partingTime):
-	case <-ctx.Done():
-	}
 	if err := loop.Close(ctx); err != nil {
 		w.report(err)
 	}

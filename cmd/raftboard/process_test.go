@@ -241,7 +241,7 @@ func TestRunWindsUpWhenItIsInterrupted(t *testing.T) {
 		t.Errorf("exit status %d, want 130", status)
 	}
 	stdout, _, _ := raftboard(t, t.TempDir(), nil, "claims", "--free", "-o", "json", "--endpoints", endpoint)
-	if want := `"reason":"interrupted"`; !strings.Contains(stdout, want) {
+	if want := `"attempts":0`; !strings.Contains(stdout, want) {
 		t.Errorf("the item was not given back: %s", fmt.Sprint(stdout))
 	}
 }

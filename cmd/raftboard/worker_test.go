@@ -189,6 +189,24 @@ func TestHoweverRunOrWorkEndsTheChildStopsAndTheItemIsFree(t *testing.T) {
 	}
 }
 
+func TestASignalToRunCostsTheItemNoAttempt(t *testing.T) {
+	t.Parallel()
+	c := onOneNode(t)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // as above, for a test that runs under nohup
+	for i, script := range []string{
+		"kill -INT $PPID; exec sleep 120", "kill -TERM $PPID; exec sleep 120", "kill -HUP $PPID; exec sleep 120",
+		"kill -TERM $PPID $$", // a service manager signals every process
+	} {
+		key := fmt.Sprint("claims/", i)
+		c.run("post", key, "1")
+		process := c.start("run", "--next", key, "--", "sh", "-c", script)
+		process.says("released " + key)
+		c.endsWith(130, process)
+		c.prints(`"attempts":0`, "get", key, "-o", "json")
+		c.prints("ended by released", "claim", key)
+	}
+}
+
 func TestRunGoesOnUnderNohup(t *testing.T) {
 	t.Parallel()
 	c := onOneNode(t)

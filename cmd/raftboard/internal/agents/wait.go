@@ -59,7 +59,7 @@ func (a *app) waitCommand() *cobra.Command {
 			}
 			r, err = cli.Settled(r, err)
 			if ctx.Err() != nil {
-				a.remote.WaitNoMore(ctx, l, key, nil)
+				a.remote.WaitNoMore(ctx, l, key)
 			}
 			if err != nil {
 				return err

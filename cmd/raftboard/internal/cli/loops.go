@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"raftboard/client"
@@ -65,26 +64,12 @@ func (rem *Remote) ApplyInLoop(ctx context.Context, cmd *boardpb.Command) (*boar
 // LastWords bounds the calls made after the child ended, also when we are interrupted.
 const LastWords = 5 * time.Second
 
-// WaitNoMore ends a claim that waits for somebody who was interrupted, and gives back what it came to.
-func (rem *Remote) WaitNoMore(ctx context.Context, l *client.Loop, key string, keys []string) {
+// WaitNoMore ends the wait for news of somebody who was interrupted.
+func (rem *Remote) WaitNoMore(ctx context.Context, l *client.Loop, key string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LastWords)
 	defer cancel()
-	r, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}})
-	if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && r.GetGeneration()+uint64(len(r.GetResults())) > 0 {
-		granted := map[string]uint64{r.GetKey(): r.GetGeneration()}
-		if len(r.GetResults()) > 0 {
-			granted = map[string]uint64{}
-		}
-		for i, one := range r.GetResults() {
-			granted[keys[i]] = one.GetGeneration()
-		}
-		for key, generation := range granted {
-			op := &boardpb.Release{Key: key, Generation: generation}
-			_, failed := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-			err = errors.Join(err, failed)
-		}
-	}
+	_, err := l.Do(ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: key}}})
 	if err != nil {
-		rem.console.Warn("warning: the claim may still wait for its turn: %v", err)
+		rem.console.Warn("warning: the loop may still be waiting: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,6 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/nextstep"
 )
 
@@ -124,7 +124,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		process, err = guard.Start(cmd)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.settle(f, lease, notStarted))
+		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.finish(f, lease, client.ErrStopWork))
 	}
 	running, stop := context.WithCancel(lease.Context())
 	defer stop()
@@ -134,21 +134,21 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	process.Forget()
 	switch {
 	case err == nil:
-		return a.settle(f, lease, "")
-	case errors.As(err, &exit):
-		if err := a.settle(f, lease, exit.Error()); err != nil {
-			return err
-		}
-		return &exitcode.Silent{Status: exit.Status}
+		return a.finish(f, lease, nil)
 	case errors.Is(err, client.ErrLost):
 		return leaseLost(lease)
-	case errors.Is(err, context.Canceled):
-		if err := a.settle(f, lease, interrupted); err != nil {
+	case errors.Is(err, context.Canceled), signalledWithUs(ctx, err):
+		if err := a.finish(f, lease, client.ErrStopWork); err != nil {
 			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
 		}
 		return ctx.Err()
+	case errors.As(err, &exit):
+		if err := a.finish(f, lease, exit); err != nil {
+			return err
+		}
+		return &exitcode.Silent{Status: exit.Status}
 	default:
-		return errors.Join(err, a.settle(f, lease, "the command could not be waited for"))
+		return errors.Join(err, a.finish(f, lease, errors.New("the command could not be waited for")))
 	}
 }
 
@@ -164,76 +164,42 @@ func leaseLost(lease *client.Lease) error {
 		Hint: "raftboard claims " + lease.Key()}
 }
 
-// These are the reasons of an item that run gives back although nothing is wrong with it.
-const (
-	interrupted = "interrupted"
-	notStarted  = "the command did not start"
-)
-
-// settle completes the item, or fails it with a reason.
-func (a *app) settle(f *runFlags, lease *client.Lease, failure string) error {
-	var result []byte
-	var err error
-	if failure == "" && f.result != "" {
+// finish ends the lease with the child's result or its failure, and says what became of the item.
+func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
+	done, step := client.Done{ResultsKey: f.resultsKey}, nextstep.AfterLargeResult(a.g.Board, lease.Key())
+	var unread error
+	if failure == nil && f.result != "" {
 		v := cli.ValueFlags{File: f.result, Text: f.text, Field: "result"}
-		result, err = v.Read(a.console.In, nil)
+		if done.Result, unread = v.Read(a.console.In, nil); tooLarge(unread) {
+			failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", step))
+		} else if unread != nil {
+			failure = errors.New("the result could not be read")
+		}
+	}
+	var pause time.Duration
+	if f.next != "" { // or the next command would get the same item at once
+		pause = lease.RetryAfter()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
-	if failure != "" {
-		return a.failItem(ctx, f, lease, failure)
+	outcome, r, err := lease.Finish(ctx, done, failure, pause)
+	if r == nil && err == nil {
+		err = leaseLost(lease)
 	}
-	if err == nil {
-		err = a.ended("completed", lease)(lease.Complete(ctx, result, f.resultsKey))
-	} else if !refusedWith(err, boardpb.Code_CODE_TOO_LARGE) {
-		return errors.Join(err, a.failItem(ctx, f, lease, "the result could not be read"))
+	err = errors.Join(unread, cli.Refused(err))
+	if r != nil {
+		did := map[client.AttemptOutcome]string{client.AttemptDone: "completed", client.AttemptGivenBack: "released"}[outcome]
+		a.console.Warn("%s %s  rev %d", cmp.Or(did, string(outcome)), lease.Key(), r.GetRev())
 	}
-	if refused, ok := errors.AsType[*exitcode.Refused](err); ok && refused.Result.GetCode() == boardpb.Code_CODE_TOO_LARGE {
-		return errors.Join(err, a.parkTooLarge(ctx, f, lease, refused.Result))
-	}
-	if refusedWith(err, boardpb.Code_CODE_LIMIT_BOARD_BYTES) { // no fault of the item, so it keeps its attempt
-		return errors.Join(err, a.ended("released", lease)(lease.GiveBack(ctx)))
-	}
-	return err
-}
-
-func (a *app) failItem(ctx context.Context, f *runFlags, lease *client.Lease, reason string) error {
-	if f.maxAttempts > 0 && (reason == interrupted || reason == notStarted) { // a failure could park it
-		return a.ended("released", lease)(lease.GiveBack(ctx))
-	}
-	did, pause := "failed", time.Duration(0)
-	if f.maxAttempts > 0 && lease.Attempt() >= f.maxAttempts {
-		did = "parked"
-	}
-	if f.next != "" && reason != interrupted { // or the next command would get the same item at once
-		pause = lease.RetryAfter()
-	}
-	return a.ended(did, lease)(lease.Fail(ctx, reason, pause))
-}
-
-// parkTooLarge parks an item whose result would be refused again.
-func (a *app) parkTooLarge(ctx context.Context, f *runFlags, lease *client.Lease, refusal *boardpb.Result) error {
-	step := nextstep.AfterLargeResult(a.g.Board, lease.Key())
-	reason := fmt.Sprintf("the result is too large: %s (%s)", refusal.GetMessage(), step)
-	reason = strings.ToValidUTF8(reason[:min(len(reason), state.MaxText)], "")
-	err := a.ended("parked", lease)(lease.Park(ctx, reason))
-	if refusedWith(err, boardpb.Code_CODE_NOT_ACTIVE) { // feature level 1 cannot park
-		return a.failItem(ctx, f, lease, reason)
-	}
-	if err == nil {
+	if outcome == client.AttemptParked && tooLarge(err) {
 		a.console.Warn("to get it done, %s", step)
 	}
 	return err
 }
 
-// ended returns a function that reports the answer to the command that ends a lease.
-func (a *app) ended(did string, lease *client.Lease) func(*boardpb.Result, error) error {
-	return func(r *boardpb.Result, err error) error {
-		if r, err = cli.Settled(r, err); err == nil {
-			a.console.Warn("%s %s  rev %d", did, lease.Key(), r.GetRev())
-		}
-		return err
-	}
+func tooLarge(err error) bool {
+	refused, ok := errors.AsType[*exitcode.Refused](err)
+	return ok && refused.Result.GetCode() == boardpb.Code_CODE_TOO_LARGE
 }
 
 // startGuard starts the process that cleans up if this one is killed.

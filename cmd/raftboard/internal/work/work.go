@@ -53,26 +53,6 @@ func (f *claimFlags) declareLimit(flags *pflag.FlagSet) {
 		"park the item once this many attempts have not completed it (default: the namespace's limit, if any)")
 }
 
-// command makes the claim of a key, or of the next item of a pattern.
-func (f *claimFlags) command(wait, confirm time.Duration, keys ...string) *boardpb.Command {
-	var duration *int64
-	if f.ttlSet { // zero is not "unset": the board refuses it
-		ms := f.ttl.Milliseconds()
-		duration = &ms
-	}
-	if f.next != "" {
-		return &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: cli.AsPattern(f.next),
-			DurationMs: duration, After: f.after, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds(), MaxAttempts: f.maxAttempts}}}
-	}
-	op := &boardpb.Claim{DurationMs: duration, Takeover: f.takeover, WaitMs: wait.Milliseconds(), ConfirmMs: confirm.Milliseconds(), MaxAttempts: f.maxAttempts}
-	if len(keys) == 1 {
-		op.Key = keys[0]
-	} else {
-		op.Keys = keys
-	}
-	return &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
-}
-
 func (a *app) claimCommand() *cobra.Command {
 	var f claimFlags
 	var c *cobra.Command

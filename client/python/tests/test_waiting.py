@@ -1,0 +1,85 @@
+"""The cases of waiting claims that every interface passes. cmd/raftboard/waitingclaims_test.go explains the steps."""
+
+import json
+import signal
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+CASES = json.loads((Path(__file__).parents[2] / "testdata/waiting_claims.json").read_text())["cases"]
+
+CLAIMS = {
+    "key": "claim({target!r}, ttl=3600, wait={wait})",
+    "keys": "claim_all({target!r}.split(','), ttl=3600, wait={wait})",
+    "next": "claim(next={target!r}, ttl=3600, wait={wait})",
+}
+
+CALLER = """
+import signal
+signal.signal(signal.SIGINT, signal.default_int_handler)
+try:
+    with board.{claim} as got:
+        print("ok" if got else got.outcome, flush=True)
+        signal.pause()
+except raftboard.Error as error:
+    print(error.code, flush=True)
+"""
+
+
+def eventually(step, want, look):
+    deadline = time.monotonic() + 60
+    while (got := look()) != want:
+        assert time.monotonic() < deadline, f"{step}: got {got}"
+        time.sleep(0.1)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_a_waiting_claim(name, bob, node, options, start_script):
+    held, caller = {}, None
+
+    def record(key):
+        return bob.get(key).json["lease"]
+
+    def line(key):
+        return node.command("why", key, "-b", options["board"]).count(" in the line")
+
+    assert CASES[name]
+    with ExitStack() as leases:
+        for step in CASES[name]:
+            match step.split():
+                case ["post", key]:
+                    assert bob.post(key, 1)
+                case ["post-needing", key, needed]:
+                    assert bob.post(key, 1, needs=[needed])
+                case ["hold", key]:
+                    held[key] = leases.enter_context(bob.claim(key, ttl=3600))
+                    assert held[key]
+                case ["release", key]:
+                    assert held[key].release()
+                case ["complete", key]:
+                    assert held[key].complete(1)
+                case ["park", key]:
+                    assert held[key].fail("it is broken", park=True)
+                case ["delete", key]:
+                    assert bob.delete(key)
+                case ["claim", kind, target, wait]:
+                    caller = start_script(CALLER.format(claim=CLAIMS[kind].format(target=target, wait=int(wait))))
+                case ["cancel"]:
+                    caller.send_signal(signal.SIGINT)
+                    caller.wait(60)
+                case ["kill"]:
+                    caller.kill()
+                    caller.wait(60)
+                case ["answer", word]:
+                    assert caller.stdout.readline().strip() == word, step
+                case ["line", key, count]:
+                    eventually(step, int(count), lambda key=key: line(key))
+                case ["item", key, status, attempts]:
+                    want = [status, int(attempts)]
+                    eventually(step, want, lambda key=key: list(map(record(key).get, ["status", "attempts"])))
+                case ["lasts", key]:
+                    assert record(key)["expires_in_ms"] > 3_000_000, step
+                case _:
+                    pytest.fail(f"unknown step {step!r}")
