@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -27,28 +28,34 @@ func InProcess(node inprocess.Conn) *Client {
 	return c
 }
 
-// callInProcess is Client.call for a single node. It rides out an election, and leaves every other
-// reason to wait or to go elsewhere to the gateway's caller.
+// callInProcess is Client.call for a single node. It rides out an election, waits for its turn as
+// inprocess.Pace says, and leaves every other reason to wait or to go elsewhere to the gateway's caller.
 func (c *Client) callInProcess(ctx context.Context, req request) (answer, error) {
-	limit := c.cfg.NoLeader
+	left := c.cfg.NoLeader // waiting for a turn does not use it up
 	if req.held {
-		limit = heldTry
+		left = heldTry
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	if err := c.mayTry(ctx); err != nil {
 		return answer{}, unanswered(boardpb.Proposed_PROPOSED_NO, err, "the request ended before this call began")
 	}
 	cmd, uncertain := req.apply.GetCommand(), false
 	for n := 0; ; n++ {
-		ans := answer{sentAt: time.Now()}
-		if req.read != nil {
-			ans.read = c.node.Read(ctx, req.read)
-			ans.result = ans.read.Failure
-		} else {
-			ans.result = c.node.Apply(ctx, req.apply).Result
-		}
-		res := ans.result
+		var ans answer
+		var until time.Time
+		var cutShort error
+		res := inprocess.Pace(ctx, func() *boardpb.Result {
+			try, cancel := context.WithTimeout(ctx, left)
+			defer cancel()
+			until, _ = try.Deadline()
+			if ans.sentAt = time.Now(); req.read != nil {
+				ans.read = c.node.Read(try, req.read)
+				ans.result = ans.read.Failure
+			} else {
+				ans.result = c.node.Apply(try, req.apply).Result
+			}
+			cutShort = try.Err()
+			return ans.result
+		})
 		c.lanes.record(cmd, res, false)
 		if ans.uncertain = uncertain; req.outwaitsJob(res) {
 			return ans, nil
@@ -56,9 +63,9 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		switch res.GetCode() {
 		case boardpb.Code_CODE_UNAVAILABLE:
 			uncertain = uncertain || cmd != nil && res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN
-			until, _ := ctx.Deadline()
 			// A try that the deadline cuts short would turn "not done" into "unknown".
 			if (req.repeat || !uncertain) && time.Until(until) > time.Second && c.rest(ctx, backoff(n, shortestTry, time.Second/2)) == nil {
+				left = time.Until(until)
 				continue
 			}
 		case boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_READ_TIMEOUT:
@@ -67,10 +74,11 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 				return ans, nil
 			}
 		}
+		cause := cmp.Or(cutShort, ctx.Err())
 		if uncertain {
-			return answer{}, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, ctx.Err(), "%s", res.Message)
+			return answer{}, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, cause, "%s", res.Message)
 		}
-		return answer{}, &Error{Result: res, cause: ctx.Err()}
+		return answer{}, &Error{Result: res, cause: cause}
 	}
 }
 

@@ -47,7 +47,7 @@ func (p *clientPool) acquire(conn inprocess.Conn, actor *boardpb.Actor) *pooledC
 	defer p.mu.Unlock()
 	c := p.clients[id]
 	if c == nil {
-		c = &pooledClient{client: client.InProcess(caller.PaceAndTrack(conn)), id: id}
+		c = &pooledClient{client: client.InProcess(caller.Track(conn)), id: id}
 		p.clients[id] = c
 	} else if c.users == 0 {
 		p.idle.Remove(c.idle)

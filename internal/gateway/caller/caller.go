@@ -19,7 +19,6 @@ type Caller struct {
 	Agent  string // the header Raftboard-Agent
 	Node   inprocess.Conn
 
-	calls      atomic.Int64
 	failedRead atomic.Pointer[wirepb.ReadResponse]
 }
 
@@ -29,11 +28,16 @@ func (c *Caller) FailedRead() *wirepb.ReadResponse { return c.failedRead.Load() 
 // Board returns a handle that remembers nothing of earlier requests.
 func (c *Caller) Board(name string) *client.Board { return c.Client.BoardOf(name, "") }
 
+// Watch is Node.Watch as one of a request's calls.
+func (c *Caller) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
+	return inprocess.Pace(ctx, func() *boardpb.Result { return c.Node.Watch(ctx, request, send) })
+}
+
 type contextKey struct{}
 
-// With puts a caller into a context.
+// With puts a caller into the context of its request.
 func With(ctx context.Context, c *Caller) context.Context {
-	return context.WithValue(ctx, contextKey{}, c)
+	return context.WithValue(inprocess.BeginRequest(ctx), contextKey{}, c)
 }
 
 // From returns the caller of a request, or nil if the request needs no credential.

@@ -31,29 +31,21 @@ func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 // ForgetLane reports whether the board asked for the key's lane to be freed after use. It is false for nil.
 func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
 
-// PaceAndTrack returns a connection that paces the calls of a request, and keeps the Replay of each
-// call's context up to date.
-func PaceAndTrack(conn inprocess.Conn) inprocess.Conn { return requestConn{conn} }
+// Track returns a connection that keeps the Replay and the FailedRead of each call's request up to date.
+func Track(conn inprocess.Conn) inprocess.Conn { return requestConn{conn} }
 
 type requestConn struct{ inprocess.Conn }
 
-func (c requestConn) Read(ctx context.Context, request *wirepb.ReadRequest) (response *wirepb.ReadResponse) {
-	who := From(ctx)
-	failure := who.pace(ctx, func() *boardpb.Result {
-		response = c.Conn.Read(ctx, request)
-		return response.Failure
-	})
-	if failure != nil && who != nil {
+func (c requestConn) Read(ctx context.Context, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	response := c.Conn.Read(ctx, request)
+	if who := From(ctx); who != nil && response.Failure != nil {
 		who.failedRead.Store(response)
 	}
 	return response
 }
 
-func (c requestConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) (response *wirepb.ApplyResponse) {
-	From(ctx).pace(ctx, func() *boardpb.Result {
-		response = c.Conn.Apply(ctx, request)
-		return response.Result
-	})
+func (c requestConn) Apply(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
+	response := c.Conn.Apply(ctx, request)
 	r, _ := ctx.Value(replayKey{}).(*Replay)
 	if r == nil || r.key != request.GetCommand().GetIdempotencyKey() {
 		return response

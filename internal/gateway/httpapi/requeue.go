@@ -13,7 +13,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
+	"raftboard/internal/inprocess"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -107,11 +107,8 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 
 func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, err error) {
 	for after := ""; ; {
-		page, err := lease.Paced(q.ctx, func() (*wirepb.SearchAnswer, error) {
-			query := &wirepb.SearchQuery{Pattern: in.Pattern, Holder: in.Holder, Text: in.Text, Status: state, Limit: 1000, After: after}
-			page, _, err := q.board.Search(q.ctx, query, client.ReadOptions{})
-			return page, err
-		})
+		query := &wirepb.SearchQuery{Pattern: in.Pattern, Holder: in.Holder, Text: in.Text, Status: state, Limit: 1000, After: after}
+		page, _, err := q.board.Search(inprocess.Patient(q.ctx), query, client.ReadOptions{})
 		for _, row := range page.GetRows() {
 			items = append(items, row.Lease.Lease)
 		}
@@ -141,12 +138,9 @@ func (in itemFilter) markFirstTry(q *request, state string, expected bool) (verd
 
 // unchangedSince drops the items that have entered their state since the first try.
 func unchangedSince(q *request, items []*boardpb.Lease, mark *boardpb.Result) ([]*boardpb.Lease, error) {
-	first, err := lease.Paced(q.ctx, func() (*boardpb.Loop, error) {
-		got, _, err := q.board.LoopStatus(q.ctx, mark.Loop, client.ReadOptions{})
-		return got.GetLoop(), err
-	})
+	first, _, err := q.board.LoopStatus(inprocess.Patient(q.ctx), mark.Loop, client.ReadOptions{})
 	return slices.DeleteFunc(items, func(l *boardpb.Lease) bool { // partial work also gives a lease a new revision
-		return l.Rev > mark.Rev && (l.Attempts == 0 || max(l.AcquiredTMs, l.EndedTMs) >= first.GetOpenedTMs())
+		return l.Rev > mark.Rev && (l.Attempts == 0 || max(l.AcquiredTMs, l.EndedTMs) >= first.GetLoop().GetOpenedTMs())
 	}), err
 }
 
@@ -200,9 +194,7 @@ func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
 
 // bulkStep sends one of a request's many commands, at the rate that the caller is allowed.
 func (q *request) bulkStep(key string, cmd *boardpb.Command) (*boardpb.Result, error) {
-	res, err := lease.Paced(q.ctx, func() (*boardpb.Result, error) {
-		return q.board.Do(client.WithIdempotencyKey(q.ctx, key), &boardpb.Command{Op: cmd.Op})
-	})
+	res, err := q.board.Do(client.WithIdempotencyKey(inprocess.Patient(q.ctx), key), &boardpb.Command{Op: cmd.Op})
 	if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, refuse(res)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
 	"raftboard/internal/planted"
 )
 
@@ -206,11 +207,10 @@ func (c *claim) sendCurrent(ctx context.Context) (*boardpb.Result, error) {
 }
 
 func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {
-	step := func() (*boardpb.Result, error) { return send(ctx, c.board, loop, key, cmd) }
 	if c.admitted {
-		return Paced(ctx, step)
+		return send(inprocess.Patient(ctx), c.board, loop, key, cmd)
 	}
-	res, err := step()
+	res, err := send(ctx, c.board, loop, key, cmd)
 	c.admitted = !errors.Is(err, client.ErrLimitRequests)
 	return res, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
 )
 
 // Heartbeat renews a lease by extendMs, or by its own duration if that is nil. It ignores the
@@ -47,13 +48,12 @@ func (ls *Loops) Do(ctx context.Context, who Caller, h Handle, cmd *boardpb.Comm
 	if !loopGone(err) {
 		return res, err
 	}
-	return Paced(ctx, func() (res *boardpb.Result, err error) {
-		err = ls.withPrivate(ctx, who, func(loop string, _ bool) (bool, error) {
-			res, err = send(ctx, b, loop, who.Key, cmd)
-			return cmd.GetTxn() == nil, err // a transaction can claim
-		})
-		return res, err
+	ctx = inprocess.Patient(ctx)
+	err = ls.withPrivate(ctx, who, func(loop string, _ bool) (bool, error) {
+		res, err = send(ctx, b, loop, who.Key, cmd)
+		return cmd.GetTxn() == nil, err // a transaction can claim
 	})
+	return res, err
 }
 
 func heartbeat(key string, generation uint64, extendMs *int64) *boardpb.Command {

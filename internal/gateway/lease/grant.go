@@ -6,6 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -47,7 +48,7 @@ func (c *claim) accept(ctx context.Context, res *boardpb.Result) (grants []Grant
 		}
 	}
 	for _, one := range perKey(res) {
-		input, err := Paced(ctx, func() ([]byte, error) { return c.board.InputOf(ctx, one) })
+		input, err := c.board.InputOf(inprocess.Patient(ctx), one)
 		gone := errors.Is(err, client.ErrCompacted)
 		if err != nil && !gone {
 			return nil, err
@@ -67,10 +68,7 @@ func (c *claim) confirm(ctx context.Context, res *boardpb.Result) (holder string
 		}
 	}
 	first := perKey(res)[0]
-	found, err := Paced(ctx, func() (*wirepb.LeasesAnswer, error) {
-		found, _, err := c.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: first.Key, Limit: 1}, client.ReadOptions{})
-		return found, err
-	})
+	found, _, err := c.board.Leases(inprocess.Patient(ctx), &wirepb.LeasesQuery{Pattern: first.Key, Limit: 1}, client.ReadOptions{})
 	if err != nil {
 		return "", err
 	}
@@ -125,5 +123,5 @@ func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) err
 func (c *claim) giveBack(ctx context.Context, h Handle) {
 	who := c.who
 	who.Key = ""
-	_, _ = Paced(ctx, func() (*boardpb.Result, error) { return c.loops.Release(ctx, who, h, true) })
+	_, _ = c.loops.Release(inprocess.Patient(ctx), who, h, true)
 }

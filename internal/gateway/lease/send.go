@@ -3,7 +3,6 @@ package lease
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"regexp"
 	"time"
@@ -22,18 +21,6 @@ const (
 // Unlike client.Loop, it neither looks after a grant nor gives one back.
 func send(ctx context.Context, b *client.Board, loop, key string, cmd *boardpb.Command) (*boardpb.Result, error) {
 	return b.Do(client.WithIdempotencyKey(ctx, key), &boardpb.Command{Loop: loop, Op: cmd.Op})
-}
-
-// Paced waits out the caller's rate limit. It waits longer than the gateway does for every call,
-// and is for steps whose refusal would leave a request half done.
-func Paced[T any](ctx context.Context, step func() (T, error)) (T, error) {
-	for start := time.Now(); ; {
-		got, err := step()
-		wait := time.Duration(refusalOf(err).GetRetryAfterMs()) * time.Millisecond
-		if !errors.Is(err, client.ErrLimitRequests) || time.Since(start)+wait > patience || !pause(ctx, max(wait, shortestPause)) {
-			return got, err
-		}
-	}
 }
 
 // pause reports false if ctx ends first.
