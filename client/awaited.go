@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 )
 
 // WithOnWait makes a claim call notify before it begins to wait, with the answer that says what is in
@@ -51,7 +52,7 @@ func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
 			lease.LetGo()
 		}
 	}
-	return answer{result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: "awaited", Rev: res.Rev,
-		Message: key + " was deleted while this claim waited for it; nothing was claimed",
-		Hint:    "take other work, or see who deleted it: raftboard history " + key}}
+	return answer{result: hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: "awaited", Rev: res.Rev,
+		Message: key + " was deleted while this claim waited for it; nothing was claimed"},
+		hint.New("take other work, or see who deleted it: {history $key}", key))}
 }

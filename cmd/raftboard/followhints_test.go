@@ -22,6 +22,7 @@ var (
 	hintedCommand = regexp.MustCompile(`(?m)(raftboard(?: (?:'[^']*'|\\'|[^\s'])+?)+?)(?:[,;:.]? *$|[,;:.] |[)\x60?]|  | [(>|]| (?:` +
 		`shows|lists|says|prints|waits|takes|opens|makes|has|raises|removes|leaves|exports|and|or|of|on|with|again|first|for|to|is|if|in|there)\b)`)
 	placeholderWord = regexp.MustCompile(`\b[A-Z][A-Z_]{2,}\b|…|\[flags\]`)
+	localCommand    = regexp.MustCompile(`^raftboard (serve|dev|demo|bench|cert|completion|version|docs|snapshot inspect|board replay)\b`)
 	sampleWords     = strings.NewReplacer("YOUR_KEY", "facts/partial", "VALUE", "1", "TEXT", "text", "PATCH", `'{"k":1}'`)
 )
 
@@ -64,7 +65,7 @@ func runningHints(t *testing.T, exits scriptCommand) scriptCommand {
 			// Only the verb and the flags are checked of a form to fill in, of the example after a usage
 			// error, and of what would start a server or call one that the script does not run.
 			if placeholderWord.MatchString(line) || args[0] == "2" || args[0] == "5" || ts.Getenv("DEV_PID") == "" ||
-				!strings.HasPrefix(ts.Getenv("RAFTBOARD_ENDPOINTS"), "127.") || cli.LocalVerbs.MatchString(strings.TrimPrefix(line, "raftboard ")) {
+				!strings.HasPrefix(ts.Getenv("RAFTBOARD_ENDPOINTS"), "127.") || localCommand.MatchString(line) {
 				checkForm(ts, line)
 				continue
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -13,9 +14,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	"raftboard/internal/nextstep"
+	wirepb "raftboard/transport/pb"
 )
 
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
@@ -34,7 +38,7 @@ func flagNames(root *cobra.Command) map[string]bool {
 func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 	known := flagNames(testApp().root())
 	seen := 0
-	for _, dir := range []string{".", "internal/*", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/nextstep"} {
+	for _, dir := range []string{".", "internal/*", "demo", "exitcode", "../../client", "../../node", "../../transport", "../../fsm", "../../fsm/board", "../../internal/nextstep", "../../internal/hint"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", dir, len(files), err)
@@ -89,7 +93,7 @@ func TestHintsOfTheCommandLineNameNoFieldsOfTheProtocol(t *testing.T) {
 			&boardpb.Result{Code: code, Key: "claims/a", YourGeneration: 2, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN})
 	}
 	for _, r := range answers {
-		said := nextstep.Of(nextstep.Call{Verb: "set"}, r).Shell()
+		said, _ := nextstep.Of(nextstep.Call{Verb: "set"}, r).Shell()
 		if said == "" || field.MatchString(said) {
 			t.Errorf("%v %v: the hint is %q", r.GetCode(), r.GetOutcome(), said)
 		}
@@ -101,14 +105,14 @@ func TestWhatWasNotFoundIsLookedForWhereItsKindIsListed(t *testing.T) {
 		"raftboard loop open":  {Loop: "l-1"},
 		"raftboard board list": {Field: "board apollo"},
 		"raftboard node list":  {Field: "node n9"},
-		"raftboard list":       {Key: "facts/a", Hint: "raftboard list"},
+		"raftboard list":       {Key: "facts/a"},
 		"files view lists":     {Key: "file:f-9"},
 		"files view f-1 shows": {Key: "file:f-1@77"},
 		"transcript show":      {Key: "msg:9"},
 		"raftboard claims":     {Key: "lease:claims/a"},
 	} {
 		r.Code = boardpb.Code_CODE_NOT_FOUND
-		if got := nextstep.Of(nextstep.Call{}, r).Shell(); !strings.Contains(got, want) {
+		if got, _ := nextstep.Of(nextstep.Call{}, r).Shell(); !strings.Contains(got, want) {
 			t.Errorf("%v: the hint is %q, want %q", r, got, want)
 		}
 	}
@@ -117,8 +121,94 @@ func TestWhatWasNotFoundIsLookedForWhereItsKindIsListed(t *testing.T) {
 func TestAConflictThatIsNotAboutAKeyNamesNoVersionOfOne(t *testing.T) {
 	for _, field := range []string{board.FieldToken, board.FieldHook} {
 		r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: field, Hint: "try again"}
-		if got := nextstep.Of(nextstep.Call{}, r).Shell(); strings.Contains(got, "--if-version") {
+		if got, _ := nextstep.Of(nextstep.Call{}, r).Shell(); strings.Contains(got, "--if-version") {
 			t.Errorf("%s: the hint is %q", field, got)
 		}
+	}
+}
+
+func TestTheCommandAndTheFlagsOfEveryActionExist(t *testing.T) {
+	root := testApp().root()
+	known := flagNames(root)
+	for name, action := range hint.Actions {
+		cmd, rest, err := root.Find(strings.Fields(action.Command))
+		if action.Command != "" && (err != nil || len(rest) > 0 || cli.OnlyGroups(cmd)) {
+			t.Errorf("%s: there is no command %q", name, action.Command)
+			continue
+		}
+		for _, flag := range flagWord.FindAllString(action.Args, -1) {
+			if !known[flag] || action.Command != "" && flag != "--help" && cmd.Flag(flag[2:]) == nil {
+				t.Errorf("%s: the command %q has no %s", name, action.Command, flag)
+			}
+		}
+	}
+}
+
+// calledWith prepares a command line as if it ran, and returns what it writes to stderr.
+func calledWith(t *testing.T, line string) (*app, *bytes.Buffer) {
+	t.Helper()
+	a, stderr := newApp(), &bytes.Buffer{}
+	a.console.Stderr = stderr
+	cmd, args, err := a.root().Find(strings.Fields(line))
+	if err == nil {
+		err = cmd.ParseFlags(args)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.console.Command = cmd
+	return a, stderr
+}
+
+func TestACommandInAHintGetsTheGlobalFlagsThatItTakes(t *testing.T) {
+	a, _ := calledWith(t, "get k -b other --endpoints n1:1 --key k.pem --token rbt_secret --as ann --loop l-1")
+	const address = " --endpoints n1:1 --key k.pem"
+	const where = " -b other" + address + " --token TOKEN"
+	for template, want := range map[string]string{
+		"{status}":                "status" + address + " --token TOKEN",
+		"{why k}":                 "why" + where + " k",
+		"{purge-done k}":          "purge" + where + " --as ann k --state done",
+		"{purge-done k third}":    "purge" + address + " --token TOKEN --as ann -b third k --state done",
+		"{claim k}":               "claim" + where + " --as ann --loop l-1 k",
+		"{phase-complete p bob}":  "phase complete" + where + " p --as bob",
+		"{phase-settle c-1}":      "phase settle -b other" + address + " c-1 DATA",
+		"{token-create}":          "token create" + address + " --as ann NAME",
+		"{txn-help}":              "txn --help",
+		"{append k 1 --loop l-2}": "append" + where + " --as ann k 1 --loop l-2",
+		"{post k}":                "post -b other --endpoints n1:1 --token TOKEN --as ann k VALUE", // its --key is another flag
+	} {
+		if got := a.console.Hint(template); got != "raftboard "+want {
+			t.Errorf("%s gave %q, want raftboard %s", template, got, want)
+		}
+	}
+}
+
+// The texts are those of release 0.2.0, which sends no data beside them.
+func TestAHintOfAnOlderNodeKeepsTheBoardAndTheEndpoints(t *testing.T) {
+	const (
+		where = " -b other --endpoints n1:1"
+		full  = "save what you need, then remove finished items with raftboard purge '**' --state done; or delete keys, or raise max_board_bytes with raftboard board settings"
+		purge = "raftboard purge" + where + " '**' --state done"
+		free  = "summarize old messages with raftboard transcript digest, then free them with raftboard transcript archive FILE"
+	)
+	for _, c := range []struct{ key, sent, want string }{
+		{"facts/a", full + "; or " + free, purge},
+		{"msg:7", free + "; or " + full, purge},
+		{"facts/a", "unknown words: raftboard board compact --before 9", "--before 9 (add" + where + " to each command)"},
+		{"facts/a", "see raftboard recover --help", "hint: see raftboard recover --help\n"},
+	} {
+		a, stderr := calledWith(t, "get k"+where)
+		refused := cli.RefusedByNode(&boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Key: c.key, Message: "full", Hint: c.sent})
+		_ = cli.Reporter{Console: a.console, Remote: a.remote}.Report(t.Context(), refused) // it returns the error that it got
+		if !strings.Contains(stderr.String(), c.want) {
+			t.Errorf("%q gave %q, want %q", c.sent, stderr, c.want)
+		}
+	}
+	a, _ := calledWith(t, "get k"+where)
+	if got := a.console.NodeHint("the board is 90 % full: "+full, board.AdviseRoom(&boardpb.BoardSettings{MaxBoardBytes: 100}, 90)...); !strings.Contains(got, purge) {
+		t.Errorf("the advice of stats is %q", got)
+	}
+	if got := a.console.WhyCommand(&wirepb.WhyRow{Command: "raftboard reopen k"}); got != "raftboard reopen k"+where {
+		t.Errorf("the command of why is %q", got)
 	}
 }

@@ -122,7 +122,7 @@ func benchLongLife(b *testing.B) {
 	const workers, roundsPerTenth = 64, 20
 	s := startScale(b)
 	settings := state.DefaultSettings()
-	s.check(boards.ChangeSettings(settings, []string{"keep_done=10000"}))
+	s.check(boards.ChangeSettings(testApp().console, settings, []string{"keep_done=10000"}))
 	board, loop := s.queueBoard("life", settings)
 	value := fmt.Appendf(nil, "%q", strings.Repeat("x", 1022))
 	perRound := *queueJobs / 10 / roundsPerTenth

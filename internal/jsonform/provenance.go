@@ -3,7 +3,7 @@ package jsonform
 import (
 	"strings"
 
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -56,14 +56,14 @@ func traceRow(row *wirepb.TraceRow) Object {
 }
 
 // Why explains the state of a key or a phase.
-func Why(rev uint64, key string, answer *wirepb.WhyAnswer, addFlags func(command string) string) Object {
-	return Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, addFlags(r.GetCommand())) }))
+func Why(rev uint64, key string, answer *wirepb.WhyAnswer, commandOf func(*wirepb.WhyRow) string) Object {
+	return Obj("rev", rev, "key", key, "rows", Each(answer.GetRows(), func(r *wirepb.WhyRow) Object { return whyRow(r, commandOf(r)) }))
 }
 
 func whyRow(r *wirepb.WhyRow, command string) Object {
 	o := Obj("what", r.GetWhat(), "who", r.GetWho(), "about", r.GetAbout(), "since", Time(r.GetSinceWallMs()))
 	o.AddSet("ends_in_ms", r.GetEndsInMs())
 	o.AddSet("command", command)
-	o.AddSet("route", nextstep.Routes(r.GetCommand()))
+	o.AddSet("route", hint.HTTP(hint.Behind(r.GetCommand(), r.GetCommandWording())))
 	return o
 }

@@ -84,7 +84,8 @@ func TestEveryRefusalEndsWithAToolAndNamesNoCommand(t *testing.T) {
 			}
 		}
 	}
-	results = append(results, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Message: "conflict: name one: raftboard phase conflicts"})
+	results = append(results, board.Check(&boardpb.Command{Board: "b", Actor: &boardpb.Actor{Principal: "ann"},
+		Op: &boardpb.Command_PhaseSettle{PhaseSettle: &boardpb.PhaseSettle{}}}))
 	nextCall := regexp.MustCompile(`call ((bb|mem|phase)_[a-z_]+|shared_memory)[^.\n]*$`)
 	for _, call := range []modeltext.Call{{Tool: "bb_write"}, {Tool: "mem_create"}, {Tool: "shared_memory"},
 		{Tool: "bb_finish", Face: modeltext.MCP}, {Tool: "phase_write", Face: modeltext.MCP}} {

@@ -2,7 +2,7 @@ package modeltext
 
 import (
 	"crypto/rand"
-	"regexp"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -35,17 +35,10 @@ func Outcome(r *boardpb.Result) string {
 	return strings.ToLower(strings.TrimPrefix(r.GetOutcome().String(), "OUTCOME_"))
 }
 
-// Each pattern is a constant: the shell advice at the end of a message, and the names of tools.
-var (
-	shellAdvice = regexp.MustCompile(`[;:] raftboard [a-z].*`)
-	claimTool   = regexp.MustCompile(`call bb_(claim|finish)`)
-	fileTool    = regexp.MustCompile(`\bmem_([a-z_]+)`)
-)
-
 // Refusal words any result but ok for a model. It ends with the tool to call next. Only the status
 // line that ends every answer about files comes after that.
 func Refusal(call Call, r *boardpb.Result) string {
-	message, foreign := shellAdvice.ReplaceAllString(r.GetMessage(), ""), r.GetReason()
+	message, foreign := r.GetMessage(), r.GetReason()
 	switch {
 	case r.GetField() == "hook" && r.GetCode() == boardpb.Code_CODE_FORBIDDEN: // a hook may quote a file
 		message, foreign = "the operator's rules do not allow it", r.GetMessage()
@@ -66,11 +59,7 @@ func Refusal(call Call, r *boardpb.Result) string {
 	} else {
 		text += "\n" + details
 	}
-	advice := call.advice(r)
-	if call.Tool == MemoryTool {
-		advice = fileTool.ReplaceAllString(advice, MemoryTool+" (command $1)")
-	}
-	text += advice
+	text += call.advice(r)
 	if file := r.GetFile(); file.GetStatus() != nil {
 		text += "\n" + file.GetText()[strings.LastIndexByte(file.GetText(), '\n')+1:]
 	}
@@ -79,11 +68,20 @@ func Refusal(call Call, r *boardpb.Result) string {
 
 // advice is the next step, within the tools that this model has.
 func (c Call) advice(r *boardpb.Result) string {
-	advice := nextstep.Of(nextstep.Call{Verb: c.Tool}, r).Tool()
+	lacksTool := false
+	wordTool := func(tool string) string {
+		lacksTool = lacksTool || c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish"}, tool)
+		if command, ofFiles := strings.CutPrefix(tool, "mem_"); ofFiles && c.Tool == MemoryTool {
+			return MemoryTool + " (command " + command + ")"
+		}
+		return tool
+	}
+	advice := nextstep.Of(nextstep.Call{Verb: c.Tool}, r).Tool(wordTool)
 	switch {
 	case c.WithoutLoop:
-		return "Your host runs this tool without a loop, so trying again cannot help. Tell your user; to change a file, call mem_str_replace or mem_append"
-	case c.Face == GoClient && claimTool.MatchString(advice):
+		return "Your host runs this tool without a loop, so trying again cannot help. Tell your user; to change a file, call " +
+			wordTool("mem_str_replace") + " or " + wordTool("mem_append")
+	case lacksTool:
 		return "Only its holder writes it, with the generation that the host got with the claim. To find another key, call bb_list"
 	}
 	return advice

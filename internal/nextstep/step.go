@@ -3,13 +3,13 @@ package nextstep
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fence"
+	"raftboard/internal/hint"
 )
 
 // Call is what a face knows of the refused call. Every field is optional and makes the step more exact.
@@ -46,7 +46,7 @@ func Of(call Call, r *boardpb.Result) Step {
 			continue
 		}
 		if s.Name == "" {
-			s.Name, s.shell, s.http = rule.step, rule.shell, rule.http
+			s.Name, s.shell, s.http = rule.step, cmp.Or(rule.shell, rule.say), cmp.Or(rule.http, rule.say)
 		}
 		if s.tool = rule.tool; s.tool != "" {
 			break
@@ -59,95 +59,88 @@ func hasWord(list, word string) bool {
 	return strings.Contains(list, word) && slices.Contains(strings.Fields(list), word)
 }
 
-// Shell words the step with commands and flags.
-func (s Step) Shell() string {
-	if strings.HasSuffix(s.Hint, "raftboard token create") { // nodes leave its argument out
-		return s.Hint + " NAME"
+// Shell words the step with commands, and returns the data behind that text if there is any. With the data, the
+// command line adds its global flags.
+func (s Step) Shell() (string, *boardpb.Wording) {
+	if s.shell == "" {
+		return s.Hint, hint.Behind(s.Hint, s.HintWording)
 	}
-	return cmp.Or(s.fill(s.shell, Quote), s.Hint)
+	w := hint.Fill(s.shell, s.argument)
+	return hint.Shell(w), w
 }
 
 // HTTP words the step with routes, which are relative to the board.
 func (s Step) HTTP() string {
 	if s.http == "" {
-		return Routes(s.Hint)
+		return hint.HTTPFor(s.Hint, s.HintWording)
 	}
-	return s.fill(s.http, func(text string) string { return text })
+	return hint.HTTP(hint.Fill(s.http, s.argument))
 }
 
-// Tool words the step for a model. It ends with the tool to call.
-func (s Step) Tool() string { return s.fill(s.tool, fence.Line) }
-
-// placeholder is a constant: an argument in the wording of a rule.
-var placeholder = regexp.MustCompile(`\{[a-z_]+\}`)
-
-func (s Step) fill(wording string, escape func(string) string) string {
-	return placeholder.ReplaceAllStringFunc(wording, func(name string) string { return escape(s.argument(name)) })
+// Tool words the step for a model. It ends with the tool to call. wordTool says what the model calls each tool;
+// if it is nil, the tools keep their names.
+func (s Step) Tool(wordTool func(tool string) string) string {
+	if wordTool == nil {
+		wordTool = func(tool string) string { return tool }
+	}
+	return hint.Tools(hint.Fill(s.tool, func(name string) string { return fence.Line(s.argument(name)) }), func(tool string) string {
+		if tool == "overview" {
+			return s.overview(wordTool)
+		}
+		return wordTool(tool)
+	})
 }
 
 func (r refusal) argument(name string) string {
 	switch name {
-	case "{key}":
+	case "$key":
 		return r.Key
-	case "{id}": // of a phase or a file
+	case "$id": // of a phase or a file
 		id, _, _ := strings.Cut(r.Key[strings.IndexByte(r.Key, ':')+1:], "@")
 		return id
-	case "{siblings}":
+	case "$siblings":
 		return strings.TrimPrefix(path.Dir(r.Key)+"/*", "./")
-	case "{one_level}":
+	case "$one_level":
 		return strings.Split(r.Key, "/")[0] + "/*"
-	case "{all_levels}":
+	case "$all_levels":
 		return strings.Split(r.Key, "/")[0] + "/**"
-	case "{nested}":
+	case "$nested":
 		return r.Key + "*"
-	case "{new_namespace}":
+	case "$new_namespace":
 		return r.newNamespace()
-	case "{missing}":
+	case "$missing":
 		return r.Missing[0]
-	case "{field}":
+	case "$field":
 		return r.Field
-	case "{holder}":
+	case "$holder":
 		return r.Holder
-	case "{holder_loop}":
+	case "$holder_loop":
 		return r.HolderLoop
-	case "{version}":
+	case "$version":
 		return strconv.FormatUint(r.Version, 10)
-	case "{generation}":
+	case "$generation":
 		return strconv.FormatUint(r.YourGeneration, 10)
-	case "{next}":
+	case "$next":
 		return strconv.FormatUint(r.Next, 10)
-	case "{seconds}":
+	case "$seconds":
 		return strconv.FormatInt(max(1, (r.RetryAfterMs+999)/1000), 10)
-	case "{tool}":
+	case "$tool":
 		return r.Verb
-	case "{overview}":
-		return r.overview()
 	}
 	return name
 }
 
 // overview is the tool that shows what there is, in the part of the board that the refused tool works on.
-func (c Call) overview() string {
+func (c Call) overview(wordTool func(string) string) string {
 	switch family, _, _ := strings.Cut(c.Verb, "_"); {
 	case family == "mem", c.Verb == "shared_memory":
-		return "mem_view on /shared_memory"
+		return wordTool("mem_view") + " on /shared_memory"
 	case family == "phase", family == "msg":
-		return family + "_read"
+		return wordTool(family + "_read")
 	case c.Verb == "bb_claim", c.Verb == "bb_finish":
-		return "bb_claims"
+		return wordTool("bb_claims")
 	}
-	return "bb_list"
-}
-
-// plainWord is a constant: a word that a POSIX shell takes as it is.
-var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
-
-// Quote makes any text one word of a POSIX shell.
-func Quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return wordTool("bb_list")
 }
 
 // HiddenPhase is the refusal for a reader who may not see the data of a phase yet.

@@ -1,13 +1,17 @@
 package nextstep
 
 import (
-	"os/exec"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 )
+
+var bareTool = regexp.MustCompile(`^(bb|mem|phase|msg)_`)
 
 func TestEveryRuleNamesKnownRefusalsAndArguments(t *testing.T) {
 	r := refusal{Result: &boardpb.Result{Missing: []string{"a"}}}
@@ -17,10 +21,19 @@ func TestEveryRuleNamesKnownRefusalsAndArguments(t *testing.T) {
 				t.Errorf("%s is no code or outcome", word)
 			}
 		}
-		for _, name := range placeholder.FindAllString(rule.shell+rule.http+rule.tool, -1) {
+		for _, name := range hint.Names(rule.say + " " + rule.shell + " " + rule.http + " " + rule.tool) {
 			if r.argument(name) == name {
 				t.Errorf("%s is no argument", name)
 			}
+		}
+		if text := hint.Shell(hint.New(rule.say + " " + rule.shell)); strings.Contains(text, "{") {
+			t.Errorf("%q names an unknown action", text)
+		}
+		if text := hint.HTTP(hint.New(rule.say + " " + rule.http)); strings.Contains(text, "raftboard") || strings.Contains(text, " --") {
+			t.Errorf("%q is not for HTTP", text)
+		}
+		if words := strings.Fields(rule.tool); slices.ContainsFunc(words, bareTool.MatchString) {
+			t.Errorf("%q names a tool without braces", rule.tool)
 		}
 	}
 }
@@ -36,18 +49,10 @@ func TestNoRefusalOverHTTPNamesACommand(t *testing.T) {
 				results = append(results, &boardpb.Result{Outcome: boardpb.Outcome(outcome), Key: key, Field: field})
 			}
 			for _, r := range results {
-				if hint := Of(Call{}, board.Explain(r)).HTTP(); strings.Contains(hint, "raftboard") || strings.Contains(hint, " --") {
-					t.Errorf("%v: %s", r, hint)
+				if text := Of(Call{}, board.Explain(r)).HTTP(); strings.Contains(text, "raftboard") || strings.Contains(text, " --") || strings.Contains(text+r.Hint, "$") {
+					t.Errorf("%v: %s", r, text)
 				}
 			}
-		}
-	}
-}
-
-func TestAShellReadsQuotedTextAsItWas(t *testing.T) {
-	for _, text := range []string{"", "plain", "two words", "it's", "$HOME", "`echo x`", "a;b", "*", "#1", "a#1", "~", "a\nb", `a\b`} {
-		if got, err := exec.Command("sh", "-c", "printf '[%s]' "+Quote(text)).Output(); err != nil || string(got) != "["+text+"]" {
-			t.Errorf("%q became %s: %v", text, got, err)
 		}
 	}
 }

@@ -1,10 +1,14 @@
 package httpapi_test
 
 import (
+	"fmt"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"raftboard/client"
+	"raftboard/internal/hint"
 	"raftboard/transport/clustertest"
 )
 
@@ -68,5 +72,41 @@ func TestAWaitResumesFromWhatItsLoopWasShown(t *testing.T) {
 			wait("kv:facts/*", "Idempotency-Key: b").want(`{"file":{"changed":["kv:facts/a@2"],"more":null}}`)
 		}
 		wait("kv:facts/*").want(`{"outcome":"timeout"}`)
+	})
+}
+
+func TestTheRouteOfEveryActionExists(t *testing.T) {
+	named := regexp.MustCompile(`(GET|PUT|POST|DELETE) (/[^ ?\[]*)`)
+	parameter := regexp.MustCompile(`\{\w+\}|\$\d|\bID\b`)
+	run(t, func(t *testing.T, c *session) {
+		served, _ := c.call(200, "GET /", "").get("routes").(map[string]any)
+		known := map[string]bool{}
+		for route := range served {
+			known[parameter.ReplaceAllString(route, "*")] = true
+		}
+		for name, action := range hint.Actions {
+			routes := named.FindAllStringSubmatch(action.Route, -1)
+			if len(routes) == 0 && action.Command != "" && action.Route != "" {
+				t.Errorf("%s: %q is no route", name, action.Route)
+			}
+			for _, route := range routes {
+				if path := parameter.ReplaceAllString(route[2], "*"); !known[route[1]+" "+path] && !known[route[1]+" /v1/boards/*"+path] {
+					t.Errorf("%s: %s is not served", name, route[0])
+				}
+			}
+		}
+	})
+}
+
+func TestAViewNamesRoutesInItsFooterAndNowhereElse(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		const foreign = "é (1 not shown: see raftboard list, get, history)"
+		for i := range 30 {
+			c.call(200, fmt.Sprintf("POST /append/facts/%d", i), `"`+foreign+`"`)
+		}
+		text, _ := c.call(200, "GET /view?pattern=facts/*&mine=true&limit_tokens=200", "").get("text").(string)
+		if !strings.Contains(text, foreign) || !strings.Contains(text, "Z: see GET /keys and GET /history)\n</board_view") {
+			t.Error(text)
+		}
 	})
 }

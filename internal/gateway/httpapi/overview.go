@@ -4,9 +4,9 @@ import (
 	"cmp"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/modeltext"
-	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -50,7 +50,7 @@ func getView(q *request, in *getViewInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	view.Text = nextstep.ViewAdvice(view.Text, "see GET /keys and GET /history")
+	view.Text = hint.InView(view, "see GET /keys and GET /history")
 	return jsonform.View(read.Rev, view), nil
 }
 
@@ -73,7 +73,7 @@ func getStats(q *request, in *reading) (jsonform.Object, error) {
 		return nil, err
 	}
 	for i, advice := range stats.Advice {
-		stats.Advice[i] = nextstep.Routes(advice)
+		stats.Advice[i] = hint.HTTPFor(advice, stats.AdviceWordings...)
 	}
 	return jsonform.Stats(q.board.Name(), read.Rev, stats), nil
 }

@@ -32,11 +32,11 @@ func explainKey(q *request, in *struct {
 	reading
 }) (jsonform.Object, error) {
 	got, read, err := q.board.Why(q.ctx, in.Key, q.readOptions(in.reading))
-	return jsonform.Why(read.Rev, in.Key, got, func(command string) string {
-		if command == "" || q.board.Name() == "default" {
-			return command
+	return jsonform.Why(read.Rev, in.Key, got, func(row *wirepb.WhyRow) string {
+		if row.GetCommand() == "" || q.board.Name() == "default" {
+			return row.GetCommand()
 		}
-		return command + " -b " + q.board.Name()
+		return row.GetCommand() + " -b " + q.board.Name()
 	}), err
 }
 

@@ -1,10 +1,8 @@
 package problem
 
 import (
-	"cmp"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -62,12 +60,8 @@ func reworded(call nextstep.Call, r *boardpb.Result) (*boardpb.Result, string) {
 	r = proto.CloneOf(r)
 	step := nextstep.Of(call, r)
 	r.Hint = step.HTTP()
-	if r.Code == boardpb.Code_CODE_BAD_REQUEST && (r.Field == "ref" || r.Field == "conflict") { // these messages end in advice
-		r.Message = nextstep.Routes(r.Message)
-	}
 	if r.Field == "duration_ms" { // every request calls it ttl_ms
-		r.Field, r.Message = "ttl_ms", strings.Replace(r.Message, r.Field, "ttl_ms", 1)
-		r.Hint = cmp.Or(r.Hint, "leave it out for the default")
+		r.Field, r.Message = "ttl_ms", "ttl_ms is out of range"
 	}
 	return r, step.Name
 }

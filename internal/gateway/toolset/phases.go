@@ -61,7 +61,7 @@ func readPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 	}
 	if row.NotReady {
 		return &client.Observation{Outcome: "not_ready", Version: row.Phase.GetVersion(), Text: "not_ready: its data is hidden until it is completed.\n" +
-			modeltext.Fence(describePhase(row)) + "\n" + nextstep.Of(nextstep.Call{}, nextstep.HiddenPhase(row.Phase)).Tool()}, nil
+			modeltext.Fence(describePhase(row)) + "\n" + nextstep.Of(nextstep.Call{}, nextstep.HiddenPhase(row.Phase)).Tool(nil)}, nil
 	}
 	data := cmp.Or(fence.JSON(row.Data.GetData()), "{}")
 	from := runeStart(data, int(min(in.FromByte, float64(len(data)))))

@@ -5,7 +5,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -46,5 +46,5 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 	case answer.Text == "":
 		return ok("Others have written nothing here as of rev %d. A view leaves out what was written under your name; to see every key, call bb_list.", read.Rev)
 	}
-	return ok("%s", nextstep.ViewAdvice(answer.Text, "call bb_list or bb_read"))
+	return ok("%s", hint.InView(answer, "call bb_list or bb_read"))
 }

@@ -69,7 +69,7 @@ ID@VERSION shows an earlier version.`,
 				return a.console.PrintResult(r, r.GetFile().GetText())
 			case r.GetFile().GetDeleted(), r.GetValueGone(): // no output would pass for an empty file
 				message, _, _ := strings.Cut(r.GetFile().GetText(), "\n")
-				return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, message, "raftboard files view lists the files there are")
+				return cli.Refusal(boardpb.Code_CODE_NOT_FOUND, message, a.console.Hint("{files-view} lists the files there are"))
 			case r.GetFile().GetPath() == "":
 				return exitcode.Usagef("leave --raw out to list its files", "%s is a directory, which has no text", op.Path)
 			}
@@ -83,7 +83,7 @@ ID@VERSION shows an earlier version.`,
 func (a *app) earlierFile(ctx context.Context, op *boardpb.FileView, raw bool) error {
 	id, _, _ := strings.Cut(op.Path, "@")
 	if _, is := state.ParseFileID(id); !is {
-		return exitcode.Usagef("raftboard files view lists the ids", "%q: a version is named by the id of its file, as f-3@2", op.Path)
+		return exitcode.Usagef(a.console.Hint("{files-view} lists the ids"), "%q: a version is named by the id of its file, as f-3@2", op.Path)
 	}
 	var lines []int64
 	if len(op.ViewRange) > 0 { // here a number below 1 stands for the start or the end
@@ -224,7 +224,7 @@ raftboard files notice --loop $LOOP`,
 		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if a.g.Loop == "" {
-				return exitcode.Usagef("raftboard loop open", "a notice says what a loop has not seen: name it with --loop or RAFTBOARD_LOOP")
+				return exitcode.Usagef(a.console.Hint("{loop-open}"), "a notice says what a loop has not seen: name it with --loop or RAFTBOARD_LOOP")
 			}
 			return a.file(ctx, &boardpb.Command{Op: &boardpb.Command_FileNotice{FileNotice: &boardpb.FileNotice{}}})
 		}})

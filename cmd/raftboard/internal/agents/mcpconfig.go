@@ -40,7 +40,7 @@ raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 		Run: func(_ context.Context, args []string) error {
 			i := slices.Index(hosts, args[0])
 			if i < 0 {
-				return exitcode.Usagef("raftboard mcp config claude-code", "%q is none of %s", args[0], strings.Join(hosts, ", "))
+				return exitcode.Usagef(a.console.Hint("{mcp-config claude-code}"), "%q is none of %s", args[0], strings.Join(hosts, ", "))
 			}
 			return a.printMCPConfig(mcpconfig.Hosts()[i], o, c.Flags())
 		}})
@@ -60,7 +60,7 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	switch {
 	case err != nil:
 	case o.hook && (host.Name != "claude-code" || o.url == "" || o.agent == ""):
-		err = exitcode.Usagef("raftboard mcp config claude-code --hook --url http://127.0.0.1:8972 --agent scout",
+		err = exitcode.Usagef(a.console.Hint("{mcp-config claude-code --hook --url http://127.0.0.1:8972 --agent scout}"),
 			"--hook is for claude-code, and needs --url and the --agent of its MCP configuration")
 	case o.url == "":
 		server.Command, err = a.bridgeCommand(fs)

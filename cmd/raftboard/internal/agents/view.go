@@ -39,7 +39,7 @@ system prompt.`,
 raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 		Run: func(ctx context.Context, args []string) error {
 			if q.Subscribe = cli.AsPatterns(append(q.Subscribe, args...)); len(q.Subscribe) == 0 {
-				return exitcode.Usagef("raftboard view 'facts/*'", "a view needs a PATTERN: it is not everything")
+				return exitcode.Usagef(a.console.Hint("{view 'facts/*'}"), "a view needs a PATTERN: it is not everything")
 			}
 			q.Pinned = cli.AsPatterns(q.Pinned)
 			b, err := a.remote.Board(ctx)

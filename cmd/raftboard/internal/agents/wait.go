@@ -29,7 +29,7 @@ func (a *app) waitCommand() *cobra.Command {
 		Run: func(ctx context.Context, args []string) error {
 			switch {
 			case a.g.Loop == "":
-				return exitcode.Usagef("raftboard loop open", "a loop waits, for what it has not seen: name it with --loop or RAFTBOARD_LOOP")
+				return exitcode.Usagef(a.console.Hint("{loop-open}"), "a loop waits, for what it has not seen: name it with --loop or RAFTBOARD_LOOP")
 			case long < 0 || long > client.MaxNewsWait:
 				return exitcode.Usagef("--for 5m", "--for %v is not between 0 and %v", long, client.MaxNewsWait)
 			}

@@ -16,7 +16,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 )
 
 func (a *app) boardSnapshotCommand() *cobra.Command {
@@ -38,7 +38,7 @@ raftboard board snapshot vega --to vega.jsonl`,
 				export = b.ExportStale
 			}
 			if userfile.IsStdout(to) { // without the check, which holds the whole board in memory
-				return a.console.Save(to, "", userfile.Content{Write: exportOf(ctx, export, nil).Write})
+				return a.console.Save(to, "", userfile.Content{Write: a.exportOf(ctx, export, nil).Write})
 			}
 			return a.saveExport(ctx, export, to)
 		}})
@@ -49,19 +49,19 @@ raftboard board snapshot vega --to vega.jsonl`,
 
 // replayHint is for a name that is taken.
 func replayHint(path string) string {
-	return "; raftboard board replay " + nextstep.Quote(path) + " shows what it is"
+	return "; raftboard board replay " + hint.Quote(path) + " shows what it is"
 }
 
 // exporter is Export or ExportStale of a board.
 type exporter func(context.Context, io.Writer) (client.Exported, error)
 
 // exportOf is a board as the content of a file. Its check replays the export and fills in head.
-func exportOf(ctx context.Context, export exporter, head *client.Exported) userfile.Content {
+func (a *app) exportOf(ctx context.Context, export exporter, head *client.Exported) userfile.Content {
 	return userfile.Content{Write: func(w io.Writer) error {
 		_, err := export(ctx, w)
 		return exportError(err)
 	}, Check: func(r io.Reader) (err error) {
-		_, *head, err = replayExport("the copy", r)
+		_, *head, err = a.replayExport("the copy", r)
 		return err
 	}}
 }
@@ -69,7 +69,7 @@ func exportOf(ctx context.Context, export exporter, head *client.Exported) userf
 // saveExport writes a board to a new file, folded once before it counts.
 func (a *app) saveExport(ctx context.Context, export exporter, path string) error {
 	var head client.Exported
-	if err := a.console.Save(path, replayHint(path), exportOf(ctx, export, &head)); err != nil {
+	if err := a.console.Save(path, replayHint(path), a.exportOf(ctx, export, &head)); err != nil {
 		return err
 	}
 	return a.console.PrintSaved(path, exportObject(path, head), exportLine(path, head, "saved"))
@@ -79,7 +79,7 @@ func (a *app) saveExport(ctx context.Context, export exporter, path string) erro
 // Standard output can be written only once, which must be after the last write to the board.
 func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string) error {
 	var head client.Exported
-	export, toFile := exportOf(ctx, c.Board(name).Export, &head), !userfile.IsStdout(path)
+	export, toFile := a.exportOf(ctx, c.Board(name).Export, &head), !userfile.IsStdout(path)
 	if toFile {
 		if err := userfile.Create(path, replayHint(path), export); err != nil {
 			return err
@@ -105,7 +105,7 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 	if toFile {
 		a.console.Warn("warning: %s is a copy from just before the close, and may lack the last writes", path)
 	}
-	a.console.Suggest("nothing was deleted; to finish: raftboard board close %s --to NEW_FILE --yes", name)
+	a.console.Suggest("nothing was deleted; to finish: {board-close $name --to NEW_FILE --yes}", name)
 	return err
 }
 
@@ -206,13 +206,13 @@ func (a *app) replayed(path string) (*state.Board, client.Exported, error) {
 		return nil, client.Exported{}, err
 	}
 	defer func() { _ = f.Close() }()
-	return replayExport(userfile.Label(path), userfile.Decoded(f))
+	return a.replayExport(userfile.Label(path), userfile.Decoded(f))
 }
 
-func replayExport(label string, r io.Reader) (*state.Board, client.Exported, error) {
+func (a *app) replayExport(label string, r io.Reader) (*state.Board, client.Exported, error) {
 	bad := func(format string, args ...any) error {
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: label + ": " + fmt.Sprintf(format, args...),
-			Hint: "raftboard board snapshot NAME --to FILE makes a new one; a file of all boards is for raftboard snapshot restore FILE"}
+			Hint: a.console.Hint("{board-snapshot NAME --to FILE} makes a new one; a file of all boards is for {snapshot-restore}")}
 	}
 	fold := state.NewReplay()
 	head, err := client.ReadExport(r, fold.Take)

@@ -73,7 +73,7 @@ func (f *schemaFile) applyFileRate() error {
 // readSchema reads the file of --schema. A member it does not know is an error with its line.
 func (a *app) readSchema(source string) (*boardpb.BoardSettings, error) {
 	var f schemaFile
-	if err := a.console.In.Decode(source, "raftboard schema -o json shows the form", &f); err != nil {
+	if err := a.console.In.Decode(source, a.console.Hint("{schema -o json} shows the form"), &f); err != nil {
 		return nil, err
 	}
 	if err := f.applyFileRate(); err != nil {
@@ -286,7 +286,7 @@ raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**
 					return err
 				}
 			}
-			if err := ChangeSettings(settings, args); err != nil {
+			if err := ChangeSettings(a.console, settings, args); err != nil {
 				return err
 			}
 			a.noteUnchangedTwins(settings, args)

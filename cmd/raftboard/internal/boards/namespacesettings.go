@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/jsonform"
@@ -35,7 +36,7 @@ func namespaceSettings() []namespaceSetting {
 
 // changeNamespaces takes NAME for every leased namespace, or PATTERN:NAME for those that the pattern names.
 // It tells whether the name is that of such a setting.
-func changeNamespaces(s *boardpb.BoardSettings, target string, n uint64) (known bool, err error) {
+func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string, n uint64) (known bool, err error) {
 	pattern, name, some := strings.Cut(target, ":")
 	if !some {
 		pattern, name = "**", target
@@ -62,7 +63,7 @@ func changeNamespaces(s *boardpb.BoardSettings, target string, n uint64) (known 
 	if all[i].anyMode {
 		kind = "namespace"
 	}
-	return true, exitcode.Usagef("raftboard schema lists the namespaces", "%q names no %s of this board", target, kind)
+	return true, exitcode.Usagef(con.Hint("{schema} lists the namespaces"), "%q names no %s of this board", target, kind)
 }
 
 // names tells whether a pattern is that of a namespace, or ends with ** and covers it.

@@ -18,7 +18,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
@@ -54,7 +54,7 @@ raftboard snapshot restore drill.snap --dry-run`,
 			for _, name := range only {
 				if !slices.Contains(names, name) {
 					return &exitcode.Error{Status: exitcode.NotFound, Msg: fmt.Sprintf("%s holds no board %s", args[0], name),
-						Hint: "raftboard snapshot inspect " + nextstep.Quote(args[0])}
+						Hint: "raftboard snapshot inspect " + hint.Quote(args[0])}
 				}
 			}
 			var boards []*state.Board
@@ -109,11 +109,11 @@ func (a *app) loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, e
 	loader := state.NewLoader()
 	header, err := fsm.ReadSnapshot(node.BehindSeal(bufio.NewReader(f)), loader.Load)
 	if err != nil {
-		return nil, nil, noSnapshot(path, err)
+		return nil, nil, a.noSnapshot(path, err)
 	}
 	s, err := loader.Finish(header)
 	if err != nil {
-		return nil, nil, noSnapshot(path, err)
+		return nil, nil, a.noSnapshot(path, err)
 	}
 	return header, s.Publish(nil), nil
 }
@@ -166,7 +166,7 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 		plan = append(plan, fmt.Sprintf("%d of the saved credentials", len(credentials)))
 	}
 	if len(plan) == 0 {
-		return &exitcode.Error{Status: exitcode.NotFound, Msg: path + " holds no board", Hint: "raftboard snapshot inspect " + nextstep.Quote(path)}
+		return &exitcode.Error{Status: exitcode.NotFound, Msg: path + " holds no board", Hint: "raftboard snapshot inspect " + hint.Quote(path)}
 	}
 	if ok, err := a.console.Confirm(yes, "restore "+strings.Join(plan, "; ")); !ok {
 		return err
@@ -176,7 +176,7 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 	for _, b := range boards {
 		r, err := a.restoreBoard(ctx, c, b, there[b.Name()].GetIncarnation())
 		if err != nil {
-			return errors.Join(a.printRestored(view), explainNoRoom(err, b.Name(), there[b.Name()]))
+			return errors.Join(a.printRestored(view), a.explainNoRoom(err, b.Name(), there[b.Name()]))
 		}
 		was := there[b.Name()].GetIncarnation()
 		o := render.Obj("board", b.Name(), "rev", r.GetRev(), "incarnation", r.GetIncarnation(), "saved_rev", b.Rev())
@@ -190,15 +190,15 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 
 // explainNoRoom rewords the memory budget's refusal of a restore over the board old. The usual advice
 // to purge would delete results and still leave too little room.
-func explainNoRoom(err error, name string, old *wirepb.BoardRow) error {
+func (a *app) explainNoRoom(err error, name string, old *wirepb.BoardRow) error {
 	refused, is := errors.AsType[*exitcode.Refused](err)
 	if !is || refused.Result.GetField() != boardpb.FieldMemoryBudget || old.GetIncarnation() == "" {
 		return err
 	}
 	r := proto.CloneOf(refused.Result)
 	r.Message += fmt.Sprintf("; board %s, which the restore replaces, keeps its %s until the upload is complete", name, render.Bytes(old.GetMemoryBytes()))
-	r.Hint = fmt.Sprintf("save the board with raftboard board snapshot %s --to FILE, delete it with raftboard board delete %[1]s, and restore again; "+
-		"if the saved board is too large even then, raise the budget with raftboard node settings memory_budget=SIZE", nextstep.Quote(name))
+	r.Hint = a.console.Hint("save the board with {board-snapshot $name --to FILE}, delete it with {board-delete $name}, and restore again; "+
+		"if the saved board is too large even then, raise the budget with {memory-budget}", name)
 	return &exitcode.Refused{Result: r}
 }
 

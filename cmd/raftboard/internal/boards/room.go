@@ -11,7 +11,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -44,26 +43,24 @@ func (a *app) printRoom(ctx context.Context) error {
 		return err
 	}
 	largest := s.GetRoomUses()[0]
-	a.console.Suggest("to remove what takes most: %s", howToRemove(largest, read.Rev))
-	a.console.Suggest("to stop %s, revoke its credentials, which raftboard token list shows", largest.GetPrincipal())
+	a.console.Warn("to remove what takes most: %s", a.howToRemove(largest, read.Rev))
+	a.console.Suggest("to stop $principal, revoke its credentials, which {token-list} shows", largest.GetPrincipal())
 	return nil
 }
 
 // howToRemove names the commands by which an operator frees a use. A deleted value stays as history until a compaction.
-func howToRemove(u *wirepb.RoomUse, rev uint64) string {
-	key := nextstep.Quote(u.GetLargestKey())
-	compact := fmt.Sprintf("raftboard board compact --before %d gives up earlier versions", rev+1)
+func (a *app) howToRemove(u *wirepb.RoomUse, rev uint64) string {
 	switch {
 	case u.GetNamespace() == state.TranscriptUse && u.GetLargestKey() == "":
 		return "raftboard transcript archive --help says how to remove messages"
 	case u.GetMode() == boardpb.Mode_MODE_APPEND:
-		return "raftboard delete " + key + " removes that key with all its items"
+		return a.console.Hint("{delete $key} removes that key with all its items", u.GetLargestKey())
 	case u.GetMode() == boardpb.Mode_MODE_LEASED:
-		return "raftboard purge " + nextstep.Quote(u.GetNamespace()) + " --state done removes the finished items"
+		return a.console.Hint("{purge-done $pattern} removes the finished items", u.GetNamespace())
 	case u.GetMode() == boardpb.Mode_MODE_OWNED:
 		segments := strings.Split(u.GetNamespace(), "/")
 		segments[slices.Index(segments, "*")] = u.GetPrincipal() // the first such segment names the owner
-		return "raftboard purge " + nextstep.Quote(strings.Join(segments, "/")) + " --state done removes those keys"
+		return a.console.Hint("{purge-done $pattern} removes those keys", strings.Join(segments, "/"))
 	}
-	return compact
+	return a.console.Hint("{board-compact $rev} gives up earlier versions", rev+1)
 }

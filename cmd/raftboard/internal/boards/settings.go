@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/units"
@@ -32,7 +33,7 @@ func settingsText(s *boardpb.BoardSettings) string {
 }
 
 // ChangeSettings takes NAME=VALUE, where a size or a duration may have a unit; 0 is the default.
-func ChangeSettings(s *boardpb.BoardSettings, args []string) error {
+func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) error {
 	for _, arg := range args {
 		name, value, is := strings.Cut(arg, "=")
 		if name == "without" && is {
@@ -54,7 +55,7 @@ func ChangeSettings(s *boardpb.BoardSettings, args []string) error {
 		if err != nil {
 			return exitcode.Usagef("max_value_bytes=1MiB keep_done_ms=24h keep_done=1000", "%q is not NAME=NUMBER: %v", arg, err)
 		}
-		known, err := changeNamespaces(s, name, n)
+		known, err := changeNamespaces(con, s, name, n)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 	"raftboard/node"
 )
 
@@ -37,7 +37,7 @@ another. With - as FILE it goes to standard output, so check the exit code.`,
 		Run: func(ctx context.Context, args []string) error {
 			a.console.ClaimStdout(args[0])
 			if userfile.IsStdout(args[0]) && a.console.StdoutTerminal {
-				return exitcode.Usagef("raftboard snapshot save board.snap", "a snapshot is binary, and standard output is a terminal")
+				return exitcode.Usagef(a.console.Hint("{snapshot-save board.snap}"), "a snapshot is binary, and standard output is a terminal")
 			}
 			if node != "" {
 				if err := a.pinNode(ctx, node); err != nil {
@@ -63,7 +63,7 @@ func (a *app) pinNode(ctx context.Context, node string) error {
 			return nil
 		}
 	}
-	return &exitcode.Error{Status: exitcode.NotFound, Msg: "no node is called " + node, Hint: "raftboard node list"}
+	return &exitcode.Error{Status: exitcode.NotFound, Msg: "no node is called " + node, Hint: a.console.Hint("{node-list}")}
 }
 
 // staleBackup tells whether the user asked for a backup without a majority, and warns of what it may lack.
@@ -87,7 +87,7 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	}
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
-	err = a.console.Save(path, "; raftboard snapshot inspect "+nextstep.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
+	err = a.console.Save(path, "; raftboard snapshot inspect "+hint.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
 		index, term, err = snapshot(ctx, w)
 		return cli.Refused(err)
 	}, Check: func(r io.Reader) (err error) {
@@ -133,15 +133,15 @@ raftboard snapshot inspect check.snap`,
 				return nil
 			})
 			if err != nil {
-				return noSnapshot(args[0], err)
+				return a.noSnapshot(args[0], err)
 			}
 			return a.printSnapshot(args[0], header, order, tallies)
 		}})
 }
 
-func noSnapshot(path string, err error) error {
+func (a *app) noSnapshot(path string, err error) error {
 	return &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s is no whole snapshot: %v", userfile.Label(path), err),
-		Hint: "raftboard snapshot save FILE makes a new one; the file of one board is for raftboard board import FILE"}
+		Hint: a.console.Hint("{snapshot-save FILE} makes a new one; the file of one board is for {board-import}")}
 }
 
 func (t *boardTally) count(r *boardpb.SnapshotRecord) {

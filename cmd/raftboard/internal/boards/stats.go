@@ -9,6 +9,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -38,9 +39,7 @@ raftboard stats --room`,
 			if err != nil {
 				return cli.Refused(err)
 			}
-			for i, advice := range s.GetAdvice() {
-				s.Advice[i] = a.console.WithGlobalFlags(advice)
-			}
+			a.addFlagsToAdvice(ctx, s)
 			o := jsonform.Stats(a.g.Board, read.Rev, s)
 			return a.console.Out.Print(render.View{Object: render.From(o), Names: []string{a.g.Board}, Table: statsTable(s, read.Rev)})
 		}})
@@ -120,4 +119,18 @@ func reclaimNote(s *wirepb.StatsAnswer) string {
 			c.GetExpiries(), c.GetLateRenewals())
 	}
 	return fmt.Sprintf("%d leases ran out, no holder was heard from afterwards: workers died", c.GetExpiries())
+}
+
+// addFlagsToAdvice words the advice for this call. An older node sends no wordings, so this program makes the one
+// that removes data by itself. If that fails, the advice ends with a note that names the flags.
+func (a *app) addFlagsToAdvice(ctx context.Context, s *wirepb.StatsAnswer) {
+	wordings := s.GetAdviceWordings()
+	if len(wordings) < len(s.GetAdvice()) {
+		if described, err := a.remote.Describe(ctx); err == nil {
+			wordings = board.AdviseRoom(described.GetHead().GetSettings(), s.GetLiveBytes())
+		}
+	}
+	for i, advice := range s.GetAdvice() {
+		s.Advice[i] = a.console.NodeHint(advice, wordings...)
+	}
 }

@@ -78,7 +78,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
 		return client.Config{}, exitcode.Usagef("--cacert ca.crt", "a token is sent over TLS alone, and --cacert does not say whom to believe")
 	}
-	if err := rem.g.checkToken(); err != nil {
+	if err := rem.g.checkToken(rem.console); err != nil {
 		return client.Config{}, err
 	}
 	if err := cfg.Validate(); err != nil {

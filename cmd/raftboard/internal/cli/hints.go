@@ -1,16 +1,20 @@
 package cli
 
 import (
-	"fmt"
+	"cmp"
+	"errors"
 	"os"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
+	"raftboard/client"
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
+	wirepb "raftboard/transport/pb"
 )
 
 func verbOf(cmd *cobra.Command) string {
@@ -20,76 +24,100 @@ func verbOf(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), "raftboard ")
 }
 
-// Each pattern is a constant: the start of a command in a text, or a quoted word to skip; and the
-// commands that call no node, that concern no single board, that answer everybody alike, and that act in a loop.
-var (
-	namedCommand    = regexp.MustCompile(` '[^']*'|(?:^|[ (\x60])raftboard( [a-z][a-z-]*)( [a-z][a-z-]*)?`)
-	LocalVerbs      = regexp.MustCompile(`^(serve|dev|demo|bench|cert|completion|version|docs|snapshot inspect|board replay)\b`)
-	clusterVerbs    = regexp.MustCompile(`^(status|node|token|snapshot|board (list|create|delete|fork|import|close|snapshot))\b`)
-	impersonalVerbs = regexp.MustCompile(`^(status|schema|why|claims|get|history|trace|who-read|board settings|(\w+ )?list)$`)
-	loopVerbs       = regexp.MustCompile(`^(claim|heartbeat|release|complete|fail|set|append|wait|files .*|phase (lock|renew|unlock|write|complete))$`)
-)
-
-// WithGlobalFlags repeats this call's global flags in the commands that a text names. Typed without
-// them, those would reach another cluster or board, or act under another name.
-func (con *Console) WithGlobalFlags(text string) string {
-	if con.Command == nil {
-		return text
-	}
-	var out strings.Builder
-	copied := 0
-	for _, m := range namedCommand.FindAllStringSubmatchIndex(text, -1) {
-		if m[2] < 0 {
-			continue
-		}
-		named, _, _ := con.Command.Root().Find(strings.Fields(text[m[2]:m[1]]))
-		if named == nil || !named.HasParent() || OnlyGroups(named) || !strings.HasPrefix(text[m[2]+1:], verbOf(named)) {
-			continue
-		}
-		end := m[2] + 1 + len(verbOf(named))
-		arguments := text[end:]
-		for _, stop := range []string{";", ", ", "raftboard "} {
-			arguments, _, _ = strings.Cut(arguments, stop)
-		}
-		out.WriteString(text[copied:end] + con.globalFlagsFor(named, strings.Fields(arguments)))
-		copied = end
-	}
-	return out.String() + text[copied:]
+// Hint words a template of package hint, and repeats this call's global flags in its commands. Typed without them,
+// those would reach another cluster or board, or act under another name.
+func (con *Console) Hint(template string, args ...any) string {
+	return hint.ShellWith(hint.New(template, args...), con.globalFlags)
 }
 
-func (con *Console) globalFlagsFor(named *cobra.Command, given []string) (flags string) {
-	verb := verbOf(named)
-	if LocalVerbs.MatchString(verb) || slices.Contains(given, "--help") {
+// Suggest is Warn for a template of package hint.
+func (con *Console) Suggest(template string, args ...any) {
+	con.Warn("%s", con.Hint(template, args...))
+}
+
+// NodeHint is Hint for a text that a node sent, with the wordings that may be behind it. If none is, the text comes
+// from another release and stays as it is, and a note after it names the flags that its commands need.
+func (con *Console) NodeHint(text string, candidates ...*boardpb.Wording) string {
+	if w := hint.Behind(text, candidates...); w != nil {
+		return hint.ShellWith(w, con.globalFlags)
+	}
+	var wanted hint.Flags
+	for _, action := range hint.Actions {
+		if strings.Contains(text, "raftboard "+action.Command) {
+			wanted |= action.Flags & whereFlags
+		}
+	}
+	if flags := con.globalFlags("", wanted); flags != "" {
+		return text + " (add" + flags + " to each command)"
+	}
+	return text
+}
+
+// whereFlags make a command reach the same board.
+const whereFlags = hint.Address | hint.Token | hint.Board
+
+// WhyCommand is the command of a row of why. If an older node sent only its text, the flags go at the end.
+func (con *Console) WhyCommand(row *wirepb.WhyRow) string {
+	if w := hint.Behind(row.GetCommand(), row.GetCommandWording()); w != nil || row.GetCommand() == "" {
+		return hint.ShellWith(w, con.globalFlags)
+	}
+	return row.GetCommand() + con.globalFlags("", whereFlags)
+}
+
+// ErrorText is the text of an error of the client, with global flags in the hint at its end.
+func (con *Console) ErrorText(err error) string {
+	e, is := errors.AsType[*client.Error](err)
+	if !is {
+		return err.Error()
+	}
+	context, isLast := strings.CutSuffix(err.Error(), e.Error())
+	if !isLast {
+		return err.Error()
+	}
+	reworded := &client.Error{Result: proto.CloneOf(e.Result)}
+	reworded.Result.Hint = con.NodeHint(e.Result.Hint, e.Result.HintWording, asExplainedHere(e.Result))
+	return context + reworded.Error()
+}
+
+// asExplainedHere is the hint that a node of this release would give for the same fields. It stands in for the data
+// that an older node does not send.
+func asExplainedHere(r *boardpb.Result) *boardpb.Wording {
+	r = proto.CloneOf(r)
+	r.Message, r.HintWording = "", nil
+	return board.Explain(r).HintWording
+}
+
+// globalFlags returns those of the wanted flags that this call was given and that no variable supplies.
+func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string) {
+	if con.Command == nil {
 		return ""
 	}
 	// The board is named even if a variable chose it, because some hints remove data.
-	if (con.g.Board != state.DefaultBoard || os.Getenv("RAFTBOARD_BOARD") != "") && !clusterVerbs.MatchString(verb) && !slices.Contains(given, "-b") {
-		flags = " -b " + nextstep.Quote(con.g.Board)
+	if wanted&hint.Board != 0 && (con.g.Board != state.DefaultBoard || os.Getenv("RAFTBOARD_BOARD") != "") {
+		flags = " -b " + hint.Quote(con.g.Board)
 	}
-	for _, name := range []string{"endpoints", "cacert", "cert", "key", "server-name", "token-file", "token", "as", "loop"} {
-		f := named.Root().PersistentFlags().Lookup(name)
+	root := con.Command.Root()
+	suggested, _, _ := root.Find(strings.Fields(command)) // a test finds the command of every action
+	for _, global := range []struct {
+		name  string
+		group hint.Flags
+	}{{"endpoints", hint.Address}, {"cacert", hint.Address}, {"cert", hint.Address}, {"key", hint.Address}, {"server-name", hint.Address},
+		{"token-file", hint.Token}, {"token", hint.Token}, {"as", hint.As}, {"loop", hint.Loop}} {
+		f := root.PersistentFlags().Lookup(global.name)
 		value := f.Value.String()
-		if name == "endpoints" {
+		if f.Name == "endpoints" {
 			value = strings.Join(con.g.Endpoints, ",")
 		}
 		switch {
-		case name == "loop" && value == "" && verb == "phase lock" && !slices.Contains(given, "--loop"): // it opens none itself
+		case f.Name == "loop" && value == "" && wanted&hint.NeedsLoop != 0:
 			flags += " --loop LOOP"
-		case !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))), slices.Contains(given, "--"+name), named.Flag(name) != f:
-		case verb == "token create" && strings.HasPrefix(name, "token"): // it takes an operator's, not the one that was refused
-		case verb == "phase settle" && named != con.Command && (name == "as" || strings.HasPrefix(name, "token")): // a supervisor types it
-		case name == "as" && impersonalVerbs.MatchString(verb):
-		case name == "loop" && (!loopVerbs.MatchString(verb) || slices.Contains(given, "--as")):
-		case name == "token":
+		case wanted&global.group == 0, !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))):
+		case cmp.Or(suggested, root).Flag(f.Name) != f: // the command has a flag of its own with this name
+		case f.Name == "token":
 			flags += " --token TOKEN" // hints end up in logs
 		default:
-			flags += " --" + name + " " + nextstep.Quote(value)
+			flags += " --" + f.Name + " " + hint.Quote(value)
 		}
 	}
 	return flags
-}
-
-// Suggest is Warn for a text that names commands.
-func (con *Console) Suggest(format string, args ...any) {
-	con.Warn("%s", con.WithGlobalFlags(fmt.Sprintf(format, args...)))
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -57,8 +56,8 @@ func Refusal(code boardpb.Code, message, hint string) error {
 }
 
 // WithinKeys gives a command that was called without a pattern, so for all keys, and was refused because the
-// caller's credential reaches only some, the hint to name those.
-func (rem *Remote) WithinKeys(ctx context.Context, command string, args []string, err error) error {
+// caller's credential reaches only some, the hint to name those. example is its template, with one argument.
+func (rem *Remote) WithinKeys(ctx context.Context, example string, args []string, err error) error {
 	if len(args) > 0 || exitcode.From(err) != exitcode.Forbidden {
 		return err
 	}
@@ -70,5 +69,5 @@ func (rem *Remote) WithinKeys(ctx context.Context, command string, args []string
 	if unknown != nil || len(own.GetKeys()) == 0 || len(own.Boards) > 0 && !slices.Contains(own.Boards, rem.g.Board) {
 		return err
 	}
-	return Hinted(err, fmt.Sprintf("name a pattern within its keys: raftboard %s '%s'", command, own.Keys[0]))
+	return Hinted(err, "name a pattern within its keys: "+rem.console.Hint(example, own.Keys[0]))
 }

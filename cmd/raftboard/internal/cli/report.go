@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
@@ -32,8 +33,10 @@ func (rep Reporter) Report(ctx context.Context, err error) error {
 		err = fmt.Errorf("interrupted: %w", context.Canceled)
 	}
 	step := rep.advise(ctx, err)
-	line, hint := exitcode.Explain(err)
-	hint = rep.Console.WithGlobalFlags(hint)
+	line, advice := exitcode.Explain(err)
+	if status := hint.Behind(advice, hint.New("{status}")); status != nil { // package exitcode knows no flags
+		advice = rep.Console.NodeHint(advice, status)
+	}
 	if line == "" {
 		return err
 	}
@@ -43,8 +46,8 @@ func (rep Reporter) Report(ctx context.Context, err error) error {
 	if data := conflictData(err); data != "" {
 		_, _ = fmt.Fprintln(w, "it now holds: "+data)
 	}
-	if hint != "" && !rep.Console.g.Quiet {
-		_, _ = fmt.Fprintln(w, "hint: "+hint)
+	if advice != "" && !rep.Console.g.Quiet {
+		_, _ = fmt.Fprintln(w, "hint: "+advice)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && StatusLine(e.Result) != "" {
 		_, _ = fmt.Fprintln(w, StatusLine(e.Result))
@@ -61,7 +64,8 @@ func (rep Reporter) advise(ctx context.Context, err error) string {
 	e.Result = proto.CloneOf(e.Result)
 	step := nextstep.Of(rep.describeCall(ctx, e.Result), e.Result)
 	if _, is := errors.AsType[nodeRefusal](err); is {
-		e.Result.Hint = step.Shell()
+		text, wording := step.Shell()
+		e.Result.Hint = rep.Console.NodeHint(text, wording, asExplainedHere(e.Result))
 	}
 	if r := e.Result; r.Code == boardpb.Code_CODE_NO_LEASE && step.Name != "other_work" && rep.gaveGeneration0() {
 		r.Message = "--gen 0 names no lease of " + r.Key + ", because generations begin at 1"
@@ -128,7 +132,6 @@ func (rep Reporter) printRefusal(err error, step string) {
 	if !errors.As(err, &e) || !rep.Console.Out.Machine() || rep.Console.Out.Form == render.FormName {
 		return
 	}
-	e.Result.Hint = rep.Console.WithGlobalFlags(e.Result.GetHint())
 	o := append(render.From(jsonform.Result(e.Result)), render.Obj("next_step", step)...)
 	if perr := rep.Console.Out.Print(render.View{Object: o}); perr != nil {
 		rep.Console.Warn("%v", perr)

@@ -10,7 +10,6 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/nextstep"
 	"raftboard/internal/tokenfile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
@@ -67,7 +66,7 @@ func FromRoot(path string) string {
 
 // checkToken says before any node is asked that a token is none, and that its file is missing, or empty as a
 // failed "token create > FILE" leaves it.
-func (g *Globals) checkToken() error {
+func (g *Globals) checkToken(con *Console) error {
 	if g.TokenFile == "" {
 		if g.Token != "" && !isToken(g.Token) {
 			return exitcode.Usagef("--token-file my.token", "--token holds no token (rbt_…)")
@@ -79,10 +78,10 @@ func (g *Globals) checkToken() error {
 		return exitcode.Usagef("--token-file my.token", "%v", err)
 	}
 	if text == "" {
-		return exitcode.Usagef("raftboard token create NAME > "+nextstep.Quote(g.TokenFile), "the token file %s is empty", g.TokenFile)
+		return exitcode.Usagef(con.Hint("{token-create} > {word $file}", g.TokenFile), "the token file %s is empty", g.TokenFile)
 	}
 	if !isToken(text) {
-		return exitcode.Usagef("raftboard token create NAME > my.token", "%s holds no token (rbt_…)", g.TokenFile)
+		return exitcode.Usagef(con.Hint("{token-create} > my.token"), "%s holds no token (rbt_…)", g.TokenFile)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 	"raftboard/transport/certs"
 )
 
@@ -73,7 +73,7 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 			}
 			authority, err := certs.OpenAuthority(ca)
 			if err != nil {
-				return exitcode.Usagef("raftboard cert ca --out "+nextstep.Quote(ca), "--ca: %v", err)
+				return exitcode.Usagef("raftboard cert ca --out "+hint.Quote(ca), "--ca: %v", err)
 			}
 			pair, err := authority.Issue(r)
 			if err != nil {

@@ -179,7 +179,7 @@ func (a *app) stuckHolds(ctx context.Context) {
 	}
 	for i, row := range answer.GetLeases() {
 		if i == 5 {
-			a.console.Suggest("warning: more leases of board %s ran out: raftboard claims --reclaimable", a.g.Board)
+			a.console.Suggest("warning: more leases of board $board ran out: {claims --reclaimable}", a.g.Board)
 			return
 		}
 		a.console.Warn("warning: the lease of %s ran out and nobody has claimed it since (generation %d)",

@@ -63,7 +63,7 @@ func (a *app) createToken(ctx context.Context, cred *boardpb.Credential, ttl tim
 	}
 	id, token, err := c.CreateCredential(ctx, cred, ttl)
 	if err != nil {
-		return forOperators(cli.Refused(err))
+		return a.forOperators(cli.Refused(err))
 	}
 	view := render.View{Object: render.From(jsonform.Token(id, cred.Principal, token)), Names: []string{id}, Text: token}
 	if token == "" {
@@ -130,7 +130,7 @@ raftboard token revoke $ID`,
 				return err
 			}
 			if err := c.RevokeCredential(ctx, args[0]); err != nil {
-				return forOperators(cli.Refused(err))
+				return a.forOperators(cli.Refused(err))
 			}
 			return a.console.Out.Print(render.View{Object: render.From(jsonform.Revoked(args[0])), Text: "revoked " + args[0]})
 		}})
@@ -167,9 +167,9 @@ func (a *app) tokenWhoCommand() *cobra.Command {
 }
 
 // forOperators tells who may not make or revoke credentials who may: the board's own hint is to have one made.
-func forOperators(err error) error {
+func (a *app) forOperators(err error) error {
 	if exitcode.From(err) != exitcode.Forbidden {
 		return err
 	}
-	return cli.Hinted(err, "only operators make and revoke credentials, with one that reaches all boards and keys; raftboard token whoami shows yours")
+	return cli.Hinted(err, a.console.Hint("only operators make and revoke credentials, with one that reaches all boards and keys; {token-whoami} shows yours"))
 }

@@ -17,12 +17,12 @@ const MaxDiffLines = 2000
 // printDiff shows what the newest version changed against the one before.
 func (a *app) printDiff(versions []*boardpb.Entry) error {
 	if len(versions) < 2 {
-		return exitcode.Usagef("raftboard history KEY", "there is no earlier version to compare with")
+		return exitcode.Usagef(a.console.Hint("{history KEY}"), "there is no earlier version to compare with")
 	}
 	after, before := versions[0], versions[1]
 	x, y := diffLines(before.GetValue()), diffLines(after.GetValue())
 	if len(x) > MaxDiffLines || len(y) > MaxDiffLines {
-		hint := fmt.Sprintf("diff <(raftboard get %[1]s@%[2]d --raw | jq -r .) <(raftboard get %[1]s@%[3]d --raw | jq -r .)",
+		hint := a.console.Hint("diff <({get $key@$before --raw} | jq -r .) <({get $key@$after --raw} | jq -r .)",
 			after.GetKey(), before.GetVersion(), after.GetVersion())
 		return exitcode.Usagef(hint, "more than %d lines: too many to compare here", MaxDiffLines)
 	}

@@ -20,14 +20,14 @@ func (a *app) mentionLeftOut(ctx context.Context, b *client.Board, pattern strin
 	}
 	head := described.GetHead()
 	if n := head.GetFiles().GetCount(); n > 0 {
-		a.console.Suggest("shared files are left out (the board has %d): raftboard files view", n)
+		a.console.Suggest("shared files are left out (the board has $count): {files-view}", n)
 	}
 	if answer, _, _ := b.Phases(ctx, "", 1, a.remote.Reading()); len(answer.GetPhases()) > 0 {
-		a.console.Suggest("phases are left out: raftboard phase list")
+		a.console.Suggest("phases are left out: {phase-list}")
 	}
 	messages := &wirepb.EventsQuery{Kinds: []boardpb.Kind{boardpb.Kind_KIND_MESSAGE}, Limit: 1,
 		AfterRev: max(head.GetTrimmedChangeRev(), head.GetCompactedRev()), AfterWholeRev: true}
 	if answer, _, _ := b.Events(ctx, messages, a.remote.Reading()); len(answer.GetEvents()) > 0 {
-		a.console.Suggest("messages are left out: raftboard transcript show")
+		a.console.Suggest("messages are left out: {transcript-show}")
 	}
 }

@@ -32,7 +32,7 @@ raftboard invalidate facts/port@1 --reason 'measured on the wrong host'`,
 			if err := a.console.PrintResult(r, fmt.Sprintf("invalidated %s  rev %d", ref, r.GetRev())); err != nil {
 				return err
 			}
-			a.console.Suggest("who has read it: raftboard who-read %s", ref)
+			a.console.Suggest("who has read it: {who-read $ref}", ref)
 			return a.sayFirstReason(ctx, ref, reason)
 		}})
 	c.Flags().StringVar(&reason, "reason", "", "tell those who rely on the record why it is wrong")
@@ -163,7 +163,7 @@ func (a *app) printTrace(t *wirepb.TraceAnswer, rev uint64) error {
 		a.console.Warn("more rows: --after %d", t.GetNext())
 	}
 	if t.GetTruncated() {
-		a.console.Suggest("more is connected with it than is looked through: trace the last rows to go on; raftboard dump -o json has each entry's citations")
+		a.console.Suggest("more is connected with it than is looked through: trace the last rows to go on; {dump -o json} has each entry's citations")
 	}
 	return a.console.Out.Print(view)
 }
@@ -195,10 +195,10 @@ raftboard why claims/later`,
 				if r.GetEndsInMs() > 0 {
 					ends = render.Duration(r.GetEndsInMs())
 				}
-				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.console.WithGlobalFlags(r.GetCommand()))
+				view.Table.Row(r.GetWhat(), r.GetWho(), r.GetAbout(), render.Time(r.GetSinceWallMs()), ends, a.console.WhyCommand(r))
 			}
 			defer a.console.SayRev(read.Rev)
-			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.console.WithGlobalFlags), "rows")
+			view.SetList(jsonform.Why(read.Rev, args[0], answer, a.console.WhyCommand), "rows")
 			return a.console.Out.Print(view)
 		})})
 	c.ValidArgsFunction = a.completer.Keys

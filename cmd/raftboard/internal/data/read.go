@@ -79,7 +79,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		if err != nil {
 			miss(err)
 		} else if len(items) == 0 && !f.watch {
-			miss(cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no key matches "+key, "raftboard list shows what is there"))
+			miss(cli.Refusal(boardpb.Code_CODE_NOT_FOUND, "no key matches "+key, a.console.Hint("{list} shows what is there")))
 		}
 		shown = cmp.Or(shown, rev)
 		for _, it := range items {
@@ -99,7 +99,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			shown = read.Rev // later keys may show more: a version twice is better than one that is missing
 		}
 		if n := answer.GetCount(); n > 1 && !a.console.Out.Machine() {
-			a.console.Suggest("1 of %d items: raftboard history %s", n, e.GetKey())
+			a.console.Suggest("1 of $count items: {history $key}", n, e.GetKey())
 		}
 		a.mentionMark(e, jsonform.MarkWord(answer.GetMark()))
 		if f.raw {
@@ -135,7 +135,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 // mentionMark says what is wrong with a version, where the output has no place for it.
 func (a *app) mentionMark(e *boardpb.Entry, word string) {
 	if word != "" {
-		a.console.Suggest("%s@%d: %s; see raftboard trace %[1]s@%[2]d", e.GetKey(), e.GetVersion(), word)
+		a.console.Suggest("$key@$version: $mark; see {trace $key@$version}", e.GetKey(), e.GetVersion(), word)
 	}
 }
 
@@ -233,7 +233,7 @@ raftboard list 'results/**' --sort bytes --limit 10`,
 			if len(args) == 0 {
 				patterns = []string{"**"}
 			}
-			return a.remote.WithinKeys(ctx, "list", args, a.list(ctx, patterns, f))
+			return a.remote.WithinKeys(ctx, "{list $pattern}", args, a.list(ctx, patterns, f))
 		}})
 	c.Flags().Uint32Var(&f.limit, "limit", 200, "list at most this many keys")
 	c.Flags().StringVar(&f.author, "author", "", "list only keys whose newest version has this author")
@@ -286,7 +286,7 @@ func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
 		items = items[:f.limit]
 		next = items[f.limit-1].GetKey()
 	}
-	empty := a.console.WithGlobalFlags("no keys yet: raftboard append facts/hello '\"world\"'")
+	empty := a.console.Hint(`no keys yet: {append facts/hello '"world"'}`)
 	if patterns[0] != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.g.Execution != "" {
 		empty = "no such keys"
 	}

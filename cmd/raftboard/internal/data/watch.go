@@ -77,7 +77,7 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 			if errors.Is(err, errEnough) {
 				return nil
 			}
-			return a.remote.WithinKeys(ctx, "watch", args, err)
+			return a.remote.WithinKeys(ctx, "{watch $pattern}", args, err)
 		})})
 	c.Flags().StringVar(&f.from, "from", "now", "start at this rev, at now, or with snapshot at the current state")
 	c.Flags().StringSliceVar(&f.kinds, "kinds", nil, "print only these kinds of events, such as set,claim,complete")

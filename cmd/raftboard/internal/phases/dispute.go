@@ -13,7 +13,6 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -150,7 +149,7 @@ raftboard phase settle "$(raftboard phase conflicts budget -o name)" --keep`,
 		Run: func(ctx context.Context, args []string) error {
 			given := len(args) == 2 || value.File != ""
 			if op.KeepCurrent == given {
-				return exitcode.Usagef("raftboard phase settle "+nextstep.Quote(args[0])+" --keep", "give either DATA or --keep")
+				return exitcode.Usagef(a.console.Hint("{phase-keep $id}", args[0]), "give either DATA or --keep")
 			}
 			if given {
 				data, err := value.Read(a.console.In, args[1:])
@@ -169,6 +168,6 @@ raftboard phase settle "$(raftboard phase conflicts budget -o name)" --keep`,
 
 func (a *app) warnForgottenConflicts(got *wirepb.ConflictsAnswer) {
 	if rev := got.GetForgottenRev(); rev > 0 {
-		a.console.Suggest("conflicts that were decided up to rev %d are no longer all kept; raftboard phase audit shows who decided them", rev)
+		a.console.Suggest("conflicts that were decided up to rev $rev are no longer all kept; {phase-audit} shows who decided them", rev)
 	}
 }

@@ -114,7 +114,7 @@ func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error
 // phaseInLoop is phase for what belongs to a loop.
 func (a *app) phaseInLoop(ctx context.Context, did string, cmd *boardpb.Command) error {
 	if a.g.Loop == "" {
-		return exitcode.Usagef("raftboard loop open", "the lock of a phase belongs to a loop: name it with --loop or RAFTBOARD_LOOP")
+		return exitcode.Usagef(a.console.Hint("{loop-open}"), "the lock of a phase belongs to a loop: name it with --loop or RAFTBOARD_LOOP")
 	}
 	return a.phase(ctx, did, cmd)
 }

@@ -69,7 +69,7 @@ func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags)
 	if len(answering) > 0 && len(answering)+1 > len(s.Voters)/2 && !f.force {
 		return &exitcode.Error{Status: exitcode.Usage,
 			Msg:  "the majority may not be lost: something answers at the address of " + strings.Join(answering, ", "),
-			Hint: "start this node again and see raftboard status; if those nodes have lost their data, stop them or add --force"}
+			Hint: a.console.Hint("start this node again and see {status}; if those nodes have lost their data, stop them or add --force")}
 	}
 	if ok, err := a.console.Confirm(f.ConfirmFlags, "found a new cluster with "+s.Identity.NodeName+" as its only member"); !ok {
 		return err

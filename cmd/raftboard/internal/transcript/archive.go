@@ -30,7 +30,7 @@ command again with a new name.`,
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if !dryRun && (len(args) == 0 || userfile.IsStdout(args[0])) {
-				return exitcode.Usagef("raftboard transcript archive FILE", "name a new file: the messages must be on disk before they are freed")
+				return exitcode.Usagef(a.console.Hint("{transcript-archive}"), "name a new file: the messages must be on disk before they are freed")
 			}
 			if c.Flags().Changed("through") && q.Through == 0 {
 				return exitcode.Usagef("leave it out to archive every digested message", "--through 0 names no message")

@@ -15,7 +15,6 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/jsonform"
-	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -33,7 +32,7 @@ func (a *app) acceptShown(ctx context.Context, token string, now bool) error {
 		_, err := a.accept(ctx, token)
 		return err
 	}
-	a.console.Suggest("it is shown again until this is done: raftboard transcript accept %s", nextstep.Quote(token))
+	a.console.Suggest("it is shown again until this is done: {transcript-accept $token}", token)
 	return nil
 }
 
@@ -53,10 +52,10 @@ raftboard transcript delta --accept --as lead`,
 				return cli.Refused(err)
 			}
 			if why := got.GetReinitialize(); why != wirepb.Reinitialize_REINITIALIZE_UNSPECIFIED {
-				where := conversationFlags(q.Desk, q.Thread)
-				hint := "raftboard transcript show --accept" + where
+				hint := a.console.Hint("{transcript-begin $desk $thread}", q.Desk, threadWord(q.Thread))
 				if why == wirepb.Reinitialize_REINITIALIZE_GAP_TOO_LARGE {
-					hint = "read it in pages with raftboard transcript delta --catch-up" + where + ", or skip to the newest messages with " + hint
+					hint = a.console.Hint("read it in pages with {transcript-catch-up $desk $thread}", q.Desk, threadWord(q.Thread)) +
+						", or skip to the newest messages with " + hint
 				}
 				return &exitcode.Error{Status: exitcode.State, Hint: hint,
 					Msg: exitcode.EnumWord(why.String(), "REINITIALIZE_") + ": no delta can be given"}
@@ -145,7 +144,7 @@ func (a *app) importState(ctx context.Context, b *client.Board, file string) (*b
 		if mistake, known := errors.AsType[*exitcode.Refused](userfile.Explain(file, raw)); known {
 			return nil, exitcode.Usagef(mistake.Result.Hint, "%s", mistake.Result.Message)
 		}
-		return nil, exitcode.Usagef("raftboard transcript state   prints the form", "%s: %v", file, err)
+		return nil, exitcode.Usagef(a.console.Hint("{transcript-state}   prints the form"), "%s: %v", file, err)
 	}
 	return cli.Settled(b.ImportWatermarks(ctx, all))
 }

@@ -32,7 +32,7 @@ role posts the summary, which readers then see in place of that range.`,
 				return err
 			}
 			if o.SourceHash, err = hex.DecodeString(hash); err != nil || hash == "" {
-				return exitcode.Usagef("raftboard transcript digest   prints it", "--hash names what the text was made from")
+				return exitcode.Usagef(a.console.Hint("{transcript-digest}   prints it"), "--hash names what the text was made from")
 			}
 			o.Desk, o.Thread = q.Desk, q.Thread
 			r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_PostDigest{PostDigest: o}})
@@ -70,7 +70,7 @@ func (a *app) planDigest(ctx context.Context, q *wirepb.PlanQuery) error {
 		}
 	}
 	if plan.GetRows() > 0 {
-		a.console.Suggest("raftboard transcript digest TEXT --from %d --through %d --hash %s%s", plan.GetFrom(), plan.GetThrough(), hash, conversationFlags(q.Desk, q.Thread))
+		a.console.Suggest("{transcript-store-digest $from $through $hash $desk $thread}", plan.GetFrom(), plan.GetThrough(), hash, q.Desk, threadWord(q.Thread))
 	}
 	return a.console.Out.Print(view)
 }

@@ -77,15 +77,12 @@ func deskFlag(c *cobra.Command, desk *string) {
 	c.Flags().StringVar(desk, "desk", "", "use the desk with this name (default: General)")
 }
 
-// conversationFlags repeats a conversation in a suggested command. The node has checked the desk's name.
-func conversationFlags(desk string, thread uint64) (flags string) {
-	if desk != "" {
-		flags = " --desk " + desk
+// threadWord is a thread as the argument of a hint. It is empty for a whole desk, which leaves --thread out.
+func threadWord(thread uint64) string {
+	if thread == 0 {
+		return ""
 	}
-	if thread > 0 {
-		flags += " --thread " + cli.Num(thread)
-	}
-	return flags
+	return cli.Num(thread)
 }
 
 func (a *app) showCommand() *cobra.Command {

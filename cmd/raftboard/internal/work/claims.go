@@ -52,7 +52,7 @@ raftboard claims 'claims/**' --all`,
 			pattern := cli.AsPattern(cli.First(args))
 			for {
 				if err := a.claims(ctx, b, pattern, f); err != nil || !f.watch {
-					return a.remote.WithinKeys(ctx, "claims", args, err)
+					return a.remote.WithinKeys(ctx, "{claims $pattern}", args, err)
 				}
 				if err := concurrent.Sleep(ctx, time.Second); err != nil {
 					return err

@@ -111,7 +111,7 @@ raftboard loop keepalive $LOOP`,
 func (a *app) loopAlive(r *boardpb.Result, id string) error {
 	for _, s := range r.GetLoops() {
 		if s.GetLoop() == id && s.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
-			return cli.Refusal(s.GetCode(), "the loop "+id+" can't be renewed", "raftboard loop open")
+			return cli.Refusal(s.GetCode(), "the loop "+id+" can't be renewed", a.console.Hint("{loop-open}"))
 		}
 	}
 	r.Loop = id
@@ -151,7 +151,7 @@ func (a *app) loopOf(args []string) (string, error) {
 		return args[0], nil
 	}
 	if a.g.Loop == "" {
-		return "", exitcode.Usagef("raftboard loop open", "no loop is named: give it as argument, --loop or RAFTBOARD_LOOP")
+		return "", exitcode.Usagef(a.console.Hint("{loop-open}"), "no loop is named: give it as argument, --loop or RAFTBOARD_LOOP")
 	}
 	return a.g.Loop, nil
 }

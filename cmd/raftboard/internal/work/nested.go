@@ -9,7 +9,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/internal/nextstep"
+	"raftboard/internal/hint"
 )
 
 // A note waits briefly for the leader, and then for what any node has. The command itself reports a cluster that does not answer.
@@ -45,7 +45,7 @@ func (a *app) noteNested(ctx context.Context, pattern string) {
 	}
 	c := below.GetCounts()
 	if n := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() + c.GetParked() + c.GetDone(); n > 0 {
-		a.console.Warn("note: %s is one level and leaves out %s; %s matches them too", nextstep.Quote(pattern),
-			cli.CountOf(n, "nested item"), nextstep.Quote(pattern+"*"))
+		a.console.Warn("note: %s is one level and leaves out %s; %s matches them too", hint.Quote(pattern),
+			cli.CountOf(n, "nested item"), hint.Quote(pattern+"*"))
 	}
 }

@@ -95,15 +95,15 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 			}
 			if from.path != "" {
 				if len(args) > 0 || givenFlag(single) != "" {
-					return exitcode.Usagef(postFromUsage, "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
+					return exitcode.Usagef(a.postFromUsage(), "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
 				}
 				return a.postFrom(ctx, from, order)
 			}
 			if name := givenFlag(backlog); name != "" {
-				return exitcode.Usagef(postFromUsage, "--%s needs --from FILE", name)
+				return exitcode.Usagef(a.postFromUsage(), "--%s needs --from FILE", name)
 			}
 			if len(args) == 0 {
-				return exitcode.Usagef("raftboard post KEY VALUE, or "+postFromUsage, "post needs a key and a value, or --from")
+				return exitcode.Usagef(a.console.Hint("{post KEY}, or ")+a.postFromUsage(), "post needs a key and a value, or --from")
 			}
 			raw, err := value.Read(a.console.In, args[1:])
 			if err != nil {
@@ -142,7 +142,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 	}
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
 		if ns.GetMode() != boardpb.Mode_MODE_LEASED && matches(ns.GetPattern(), item.Key) {
-			return notLeased(ns)
+			return a.notLeased(ns)
 		}
 	}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value}}}
@@ -166,13 +166,13 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
-			return cli.Refusal(boardpb.Code_CODE_EXISTS, item.Key+" was posted already", "raftboard why "+item.Key+" shows its state")
+			return cli.Refusal(boardpb.Code_CODE_EXISTS, item.Key+" was posted already", a.console.Hint("{why $key} shows its state", item.Key))
 		}
 	}
 	return err
 }
 
-func notLeased(ns *boardpb.Namespace) error {
+func (a *app) notLeased(ns *boardpb.Namespace) error {
 	return cli.Refusal(boardpb.Code_CODE_WRONG_MODE, fmt.Sprintf("namespace %s is %s: work is posted in leased ones", ns.GetPattern(), jsonform.ModeWord(ns.GetMode())),
-		"use set or append here; raftboard schema shows the leased namespaces")
+		a.console.Hint("use set or append here; {schema} shows the leased namespaces"))
 }

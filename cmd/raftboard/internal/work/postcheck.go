@@ -66,11 +66,11 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 			c.namespaceHint(item.Key))
 	}
 	if space.Mode != boardpb.Mode_MODE_LEASED {
-		return notLeased(space.Namespace)
+		return c.a.notLeased(space.Namespace)
 	}
 	if limit := cmp.Or(space.MaxValueBytes, c.settings.MaxValueBytes); uint64(len(item.Value)) > limit {
 		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the value of %s has %d bytes, and the limit is %d", item.Key, len(item.Value), limit),
-			"post a reference to the data instead, or raise max_value_bytes with raftboard board settings")
+			c.a.console.Hint("post a reference to the data instead, or raise max_value_bytes with {board-settings}"))
 	}
 	return nil
 }
@@ -80,13 +80,13 @@ func (c *backlogCheck) namespaceHint(key string) string {
 	const hash = "if a cell contains a slash, use {@hash}, {@row} or {COLUMN:hash} in --key"
 	first, rest, found := strings.Cut(key, "/")
 	if !found {
-		return "raftboard schema shows the namespaces; start --key with a leased one, as in 'claims/{@row}'"
+		return c.a.console.Hint("{schema} shows the namespaces; start --key with a leased one, as in 'claims/{@row}'")
 	}
 	pattern := first + "/*"
 	if strings.Contains(rest, "/") {
 		pattern += "/**"
 	}
-	return fmt.Sprintf("raftboard schema shows the namespaces; %s; to add a namespace, an operator runs raftboard board settings -b %s '%s:mode=leased'", hash, c.board.Name(), pattern)
+	return c.a.console.Hint("{schema} shows the namespaces; $hash; to add a namespace, an operator runs {board-settings -b $board $pattern:mode=leased}", hash, c.board.Name(), pattern)
 }
 
 // patternOf returns a pattern that matches all the items, and as little else as is easy to say.
@@ -120,7 +120,7 @@ func (c *backlogCheck) explain(items []*boardpb.Item) {
 }
 
 func (c *backlogCheck) followAdvice(items []*boardpb.Item) string {
-	return fmt.Sprintf("to get each result as it finishes, run raftboard results -b %s '%s' --follow -o jsonl", c.board.Name(), patternOf(items))
+	return c.a.console.Hint("to get each result as it finishes, run {results -b $board $pattern --follow -o jsonl}", c.board.Name(), patternOf(items))
 }
 
 // room refuses a backlog that cannot fit, and warns of one that leaves little room for results.
@@ -140,16 +140,16 @@ func (c *backlogCheck) room(fit client.Fit, items []*boardpb.Item) error {
 	switch most := c.mostBoardBytes(); {
 	case fit.OverBudget, !fit.OverBoard && fit.MemoryLeft != nil && fit.Memory+growth > *fit.MemoryLeft/5*4:
 		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left", render.Bytes(fit.Memory), render.Bytes(*fit.MemoryLeft))
-		advice = "raftboard status shows the budget and the boards that use it; raftboard node settings memory_budget=SIZE raises it if the nodes have the memory; "
+		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {memory-budget} raises it if the nodes have the memory; ")
 	case fit.OverBoard, wanted > fit.BoardLimit/5*4:
 		sizes = fmt.Sprintf("the new items take %s, and the board holds %s of at most %s", render.Bytes(fit.Bytes), render.Bytes(fit.BoardBytes), render.Bytes(fit.BoardLimit))
 		if wanted < most && fit.BoardLimit < most {
-			advice = fmt.Sprintf("raftboard board settings -b %s max_board_bytes=%d raises the limit; ", c.board.Name(), min(2*wanted, most))
+			advice = c.a.console.Hint("{board-settings -b $board max_board_bytes=$bytes} raises the limit; ", c.board.Name(), min(2*wanted, most))
 		}
 	default:
 		return nil
 	}
-	advice += "raftboard purge -b " + c.board.Name() + " PATTERN --state done removes finished items with their results; " +
+	advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", c.board.Name()) +
 		"with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(items)
 	if fit.OverBoard || fit.OverBudget {
 		refusal := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "the backlog does not fit, so nothing was posted: " + sizes, Hint: advice}
@@ -182,5 +182,6 @@ func (c *backlogCheck) differentHint(key string) string {
 	if !c.level3 { // such a board counts the row as posted, and would skip it
 		again += " with --afresh, which also repeats the rows that were finished and removed"
 	}
-	return fmt.Sprintf("give those rows other keys; or once an old item is done, delete it and its result with raftboard purge -b %s %s --state done, and %s", c.board.Name(), key, again)
+	return c.a.console.Hint("give those rows other keys; or once an old item is done, delete it and its result with {purge-done $key $board}, and $again",
+		key, c.board.Name(), again)
 }

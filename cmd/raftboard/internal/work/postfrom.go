@@ -21,7 +21,7 @@ import (
 	"raftboard/internal/jsonform"
 )
 
-const postFromUsage = "raftboard post --from FILE --key 'claims/{id}'"
+func (a *app) postFromUsage() string { return a.console.Hint("{post-from $template}", "claims/{id}") }
 
 // fromFlags are the flags of post --from.
 type fromFlags struct {
@@ -132,7 +132,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 	switch {
 	case f.template == "":
-		return nil, exitcode.Usagef(postFromUsage+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
+		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
 	case f.read.Format != "" && !f.read.Format.Valid():
 		return nil, exitcode.Usagef("--format csv", "--format %q is none of csv, tsv, json, jsonl, xlsx, lines", f.read.Format)
 	case f.read.Quoting != "" && f.read.Quoting != backlogfile.QuotingStandard && f.read.Quoting != backlogfile.QuotingNone:
@@ -141,7 +141,7 @@ func (a *app) readBacklog(f fromFlags) (file *backlogfile.File, err error) {
 		return nil, exitcode.Usagef("--header-line 1", "lines count from 1")
 	}
 	if f.read.Key, err = backlogfile.ParseTemplate(f.template); err != nil {
-		return nil, exitcode.Usagef(postFromUsage+"; "+backlogfile.KeyHint, "--key: %v", err)
+		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--key: %v", err)
 	}
 	in, err := a.console.In.Open(f.path)
 	if err != nil {

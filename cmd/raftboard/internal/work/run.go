@@ -51,7 +51,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw'`,
 		Run: func(ctx context.Context, args []string) error {
 			f.ttlSet = c.Flags().Changed("ttl")
 			if (f.claim == "") == (f.next == "") {
-				return exitcode.Usagef("raftboard run --claim KEY -- CMD", "run needs either --claim KEY or --next PATTERN")
+				return exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}"), "run needs either --claim KEY or --next PATTERN")
 			}
 			path, err := exec.LookPath(args[0])
 			if err != nil {
@@ -136,7 +136,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	case err == nil:
 		return a.finish(f, lease, nil)
 	case errors.Is(err, client.ErrLost):
-		return leaseLost(lease)
+		return a.leaseLost(lease)
 	case errors.Is(err, context.Canceled), signalledWithUs(ctx, err):
 		if err := a.finish(f, lease, client.ErrStopWork); err != nil {
 			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
@@ -153,7 +153,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 }
 
 // leaseLost explains why a command was stopped.
-func leaseLost(lease *client.Lease) error {
+func (a *app) leaseLost(lease *client.Lease) error {
 	e := lease.Ended()
 	why := exitcode.EnumWord(e.Cause.String(), "ENDED_BY_")
 	if e.Refused != nil {
@@ -161,7 +161,7 @@ func leaseLost(lease *client.Lease) error {
 	}
 	return &exitcode.Error{Status: exitcode.State,
 		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s; the command was stopped", lease.Key(), lease.Generation(), why),
-		Hint: "raftboard claims " + lease.Key()}
+		Hint: a.console.Hint("{claims $key}", lease.Key())}
 }
 
 // finish ends the lease with the child's result or its failure, and says what became of the item.
@@ -184,7 +184,7 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, failure, pause)
 	if r == nil && err == nil {
-		err = leaseLost(lease)
+		err = a.leaseLost(lease)
 	}
 	err = errors.Join(unread, cli.Refused(err))
 	if r != nil {

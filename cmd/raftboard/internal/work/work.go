@@ -71,7 +71,7 @@ raftboard claim --next 'claims/*'`,
 		Run: func(ctx context.Context, args []string) error {
 			f.ttlSet = c.Flags().Changed("ttl")
 			if (len(args) > 0) == (f.next != "") {
-				return exitcode.Usagef("raftboard claim KEY, or raftboard claim --next 'claims/*'",
+				return exitcode.Usagef(a.console.Hint("{claim KEY}, or {claim-next 'claims/*'}"),
 					"claim needs either KEYs or --next PATTERN")
 			}
 			return a.claim(ctx, args, f)
@@ -109,7 +109,7 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	a.g.Loop = c.loop.ID()
 	r.Loop = a.g.Loop
 	if !a.console.Out.Machine() {
-		defer a.console.Suggest("to save partial work: raftboard append YOUR_KEY TEXT --text --for-claim %s --loop %s", cmp.Or(cli.First(keys), r.GetKey()), r.Loop)
+		defer a.console.Suggest("to save partial work: {append YOUR_KEY TEXT --text --for-claim $key --loop $loop}", cmp.Or(cli.First(keys), r.GetKey()), r.Loop)
 	}
 	if len(keys) > 1 {
 		var all []string
@@ -230,7 +230,7 @@ raftboard release claims/lint --loop $LOOP`,
 				return a.lease(ctx, "released by force", args[0], &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 			}
 			if reason != "" {
-				return exitcode.Usagef("raftboard fail KEY --reason …", "--reason goes with --force only")
+				return exitcode.Usagef(a.console.Hint("{fail KEY --reason …}"), "--reason goes with --force only")
 			}
 			return a.lease(ctx, "released", args[0],
 				&boardpb.Command{Op: &boardpb.Command_Release{Release: &boardpb.Release{Key: args[0], Generation: lease.Of(args[0])}}})

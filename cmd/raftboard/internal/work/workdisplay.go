@@ -73,7 +73,7 @@ func (d *workDisplay) trouble(err error) {
 			d.warnedAt = map[boardpb.Code]time.Time{}
 		}
 		d.warnedAt[code] = time.Now()
-		d.say("warning: " + d.a.console.WithGlobalFlags(cli.Plain(err.Error())))
+		d.say("warning: " + cli.Plain(d.a.console.ErrorText(err)))
 	}
 }
 
@@ -143,7 +143,7 @@ func (d *workDisplay) finish(err error) error {
 	var stuck *client.StuckError
 	switch {
 	case errors.As(err, &stuck):
-		outcome, err = "stuck", explainStuck(stuck)
+		outcome, err = "stuck", d.a.explainStuck(stuck)
 	case errors.Is(err, context.Canceled):
 		outcome = "interrupted"
 	case err != nil: // stdout is left to the refusal, so that a program reads one document
@@ -167,7 +167,7 @@ func (d *workDisplay) finish(err error) error {
 	return errors.Join(err, d.a.console.Out.Print(render.View{Object: o, Text: text}))
 }
 
-func explainStuck(e *client.StuckError) error {
+func (a *app) explainStuck(e *client.StuckError) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "the remaining items of %s cannot succeed: %d parked, %d blocked by a parked item", e.Pattern, e.Parked, e.Stuck)
 	for _, item := range e.Causes {
@@ -178,5 +178,5 @@ func explainStuck(e *client.StuckError) error {
 		key = e.Causes[0].GetKey()
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text.String(),
-		Hint: fmt.Sprintf("fix the cause, run raftboard unpark %s, and start work again; raftboard claims --parked lists all parked items", key)}
+		Hint: a.console.Hint("fix the cause, run {unpark $key}, and start work again; {claims-parked} lists all parked items", key)}
 }

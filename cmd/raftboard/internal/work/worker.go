@@ -47,7 +47,7 @@ func (a *app) workerCommand() *cobra.Command {
 		Run: func(ctx context.Context, args []string) error {
 			switch {
 			case c.ArgsLenAtDash() != 1 || len(args) < 2:
-				return exitcode.Usagef("raftboard work 'claims/*' -- ./worker.sh", "work needs one PATTERN in quotes, then --, then the command")
+				return exitcode.Usagef(a.console.Hint("{work 'claims/*' -- ./worker.sh}"), "work needs one PATTERN in quotes, then --, then the command")
 			case opts.Concurrency < 1 || opts.Concurrency > maxJobs:
 				return exitcode.Usagef("-j 4; start several workers for more", "--jobs %d is not between 1 and %d", opts.Concurrency, maxJobs)
 			case c.Flags().Changed("retry-after") && (opts.RetryAfter <= 0 || opts.RetryAfter > state.MaxLeaseMs*time.Millisecond):
@@ -143,7 +143,7 @@ func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runne
 	result, err := runner.Run(ctx, input, env, func(line string) { display.say("[" + lease.Key() + "] " + line) })
 	switch {
 	case errors.Is(err, client.ErrLost):
-		err = leaseLost(lease)
+		err = a.leaseLost(lease)
 	case errors.Is(err, job.ErrTooLarge):
 		err = client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), a.g.Board))
 	}

@@ -1,0 +1,18 @@
+package hint
+
+// A View is the answer to a view query. Its footer may tell a shell how to find what was left out.
+type View interface {
+	GetText() string
+	GetAdviceFrom() uint32
+	GetAdviceTo() uint32
+}
+
+// InView returns the text of a view with other advice in its footer. An older node does not say where its advice
+// stands, so its text stays as it is.
+func InView(v View, advice string) string {
+	text, from, to := v.GetText(), int(v.GetAdviceFrom()), int(v.GetAdviceTo())
+	if from >= to || to > len(text) {
+		return text
+	}
+	return text[:from] + advice + text[to:]
+}
