@@ -19,13 +19,15 @@ func (a *app) waitCommand() *cobra.Command {
 	var after uint64
 	var stay bool
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "wait [PATH|ID|kv:PATTERN|lease:PATTERN|phase:ID|desk:NAME]…", Short: "Wait until others changed something, ended, or wait as well",
-		Long: "It ends when another loop changed a file that --loop has not viewed since, at or under a PATH if there is one; when another\n" +
-			"member has ended or is gone, which a loop is told once; when every member waits or has no loop open, so that nobody will change\n" +
-			"anything (unless --stay is given); when the board stops. Of keys, leases, phases and desks it reports what others changed since\n" +
-			"the loop was opened, unless a read or a wait of this loop has shown it. Nothing is polled. Nothing happened in time: exit 124.",
-		Examples: [2]string{`raftboard wait /shared_memory/report --loop $LOOP --for 5m`, `raftboard wait 'kv:facts/**' phase:research --after 120 --loop $LOOP`},
-		Args:     cobra.ArbitraryArgs,
+	c = cli.Leaf(cli.Verb{Use: "wait [PATH|ID|kv:PATTERN|lease:PATTERN|phase:ID|desk:NAME]…", Short: "Wait until another agent changes something",
+		Long: `wait needs --loop. It returns when another agent changes a file that the loop has not viewed since,
+when a member ends, when nobody is left at work, or when the board stops. PATH or ID narrows the
+files. The other arguments add keys, leases, phases and desks. If nothing happens in time, wait
+exits with 124.`,
+		Example: `LOOP=$(raftboard loop open -o name)
+raftboard append facts/port 8970 --as scout
+raftboard wait 'kv:facts/**' --loop $LOOP --for 1m`,
+		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			switch {
 			case a.g.Loop == "":
@@ -69,8 +71,8 @@ func (a *app) waitCommand() *cobra.Command {
 			}
 			return a.console.PrintResult(r, r.GetFile().GetText())
 		}})
-	c.Flags().DurationVar(&long, "for", client.MaxNewsWait, "how long, as far as the board allows: max_file_wait_ms; 0 answers at once")
-	c.Flags().Uint64Var(&after, "after", 0, "report changes after this rev, which a read with --loop prints; 0 is now")
-	c.Flags().BoolVar(&stay, "stay", false, "keep waiting when nobody is at work, for members that come later")
+	c.Flags().DurationVar(&long, "for", client.MaxNewsWait, "wait at most this long, capped by the board's max_file_wait_ms; 0 answers at once")
+	c.Flags().Uint64Var(&after, "after", 0, "report changes after this rev, or from now with 0 (default: all that the loop has not seen since it opened)")
+	c.Flags().BoolVar(&stay, "stay", false, "keep waiting even when nobody is at work")
 	return c
 }

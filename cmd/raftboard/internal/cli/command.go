@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ type Verb struct {
 	Use, Short string
 	Long       string // help wraps its paragraphs, and leaves indented lines as they are
 	Example    string // lines that work when they are pasted into a shell
-	Examples   [2]string
 	Args       cobra.PositionalArgs
 	Run        func(ctx context.Context, args []string) error
 }
@@ -24,7 +22,7 @@ type Verb struct {
 // Leaf makes the command of a verb.
 func Leaf(v Verb) *cobra.Command {
 	return &cobra.Command{
-		Use: v.Use, Short: v.Short, Long: v.Long, Example: cmp.Or(v.Example, v.Examples[0]+"\n"+v.Examples[1]), Args: v.Args,
+		Use: v.Use, Short: v.Short, Long: v.Long, Example: v.Example, Args: v.Args,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return v.Run(cmd.Context(), args)
 		},

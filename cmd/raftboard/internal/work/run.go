@@ -33,17 +33,17 @@ type runFlags struct {
 func (a *app) runCommand() *cobra.Command {
 	var f runFlags
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "run --claim KEY|--next PATTERN -- CMD…", Short: "Run one command while holding a lock or a queue item",
+	c = cli.Leaf(cli.Verb{Use: "run --claim KEY|--next PATTERN -- CMD…", Short: "Run one command under a lease on a key or a queue item",
 		Long: `run claims the key, and renews the lease while CMD runs. If CMD exits with 0, run completes the
-item, so nobody can claim it again. Otherwise it fails the item, which --next offers again after 1
-s, doubling up to 5 min. run exits with CMD's code, with 4 if the key is held or done, and with 124
-if there is nothing to claim.
+item, so nobody can claim it again. Otherwise it fails the item, which --next offers again after 1s,
+doubling up to 5m. run exits with CMD's code, with 4 if the key is held or done, and with 124 if
+there is nothing to claim.
 
 If run is interrupted or killed, it stops CMD and releases the item. If it loses the lease or its
-token is revoked, it sends SIGTERM to CMD's process group, SIGKILL 10 s later, and exits with 4.
+token is revoked, it sends SIGTERM to CMD's process group, SIGKILL 10s later, and exits with 4.
 
-CMD gets the variables that "raftboard work --help" lists, and reads its item with "raftboard get
-$RAFTBOARD_KEY --raw". What it sets or appends is recorded as partial work.`,
+CMD gets the variables that "raftboard work --help" lists. It can read its item with raftboard get.
+What it sets or appends is recorded as partial work.`,
 		Example: `raftboard run --claim claims/migrate --ttl 1m -- echo migrating
 raftboard post claims/resize '"cat.png"'
 raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw'`,

@@ -320,9 +320,8 @@ func (a *app) unparkCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Put a parked item back in the queue, with fresh attempts",
 		Long: `A parked item is out of the queue, because it used up its attempts or its worker parked it.
 "raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.`,
-		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false
-raftboard unpark claims/flaky`,
-		Args: cobra.ExactArgs(1),
+		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky`,
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.lease(ctx, "unparked", args[0],
 				&boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: args[0]}}})

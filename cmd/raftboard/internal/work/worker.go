@@ -33,16 +33,22 @@ func (a *app) workerCommand() *cobra.Command {
 	var opts client.WorkOptions
 	var runner job.Runner
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue, several at once",
-		Long: "CMD reads the item on stdin: a JSON string as plain text, any other value as one line of JSON. It has the environment\n" +
-			"of raftboard run. If it exits with 0, its stdout is the result: JSON, or else text without the final newline. Otherwise\n" +
-			"the end of its stderr is the reason, and the item is tried again later, or parked after its last attempt.\n" +
-			"A result that is too large for the board parks its item at once.\n" +
-			"The first Ctrl-C or SIGTERM lets the running commands finish. The second stops them and gives their items back.\n" +
-			"--until-empty also waits for items that are delayed, blocked or held by others. It exits with 0 when all are done,\n" +
-			"with 4 when only parked items and those that need them remain, and with 130 when it is interrupted.",
-		Examples: [2]string{`raftboard work 'claims/*' -j 4 -- ./worker.sh`,
-			`raftboard work 'claims/*' -j 8 --until-empty -- sh -c 'read -r path; sha256sum "$path"'`},
+	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue",
+		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
+exits with 0, its stdout is the result; one that is too large parks the item. Otherwise the item is
+retried, and after its last attempt it is parked: set aside until "raftboard unpark".
+
+The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
+items. With --until-empty, work exits with 0 when all items are done, and with 4 when only parked
+items and those that need them remain.
+
+raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets:
+  RAFTBOARD_KEY, RAFTBOARD_ATTEMPT       the item's key, and the number of this attempt
+  RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
+  RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
+  RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference`,
+		Example: `raftboard post claims/greet hello --text
+raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			switch {
@@ -74,11 +80,12 @@ func (a *app) workerCommand() *cobra.Command {
 			}
 			return a.work(ctx, b, opts, &runner)
 		}})
-	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "how many commands run at once")
-	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit when no item is left that can succeed")
-	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0, "park an item after this many attempts; 0: never (default: the namespace's max_attempts, or 3)")
-	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "the pause before a failed item is tried again (default: 1s, doubling up to 5m)")
-	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "the lease, which is renewed; a crashed machine's items return after this time")
+	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "run this many commands at once")
+	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit once no item can still succeed (default: wait for more)")
+	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0,
+		"park an item after this many attempts; 0 leaves that to the namespace (default: the namespace's max_attempts, or 3)")
+	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "wait this long before retrying a failed item (default: 1s, doubling up to 5m)")
+	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
 	return c
 }
