@@ -203,8 +203,7 @@ var rules = []rule{
 
 	// Input. The node names the fields of its protocol, and a person needs the flags.
 	badFlag(field("if_version"), "--if-version N names the version you read; {get KEY -o json} shows it"),
-	{after: "bad_request", when: field("duration_ms"), step: "correct_input",
-		say: "a lease lasts at most 24h, and at least 1ms; leave its duration out for the default"},
+	badFlag(field("duration_ms"), "a lease lasts at most 24h, and at least 1ms; leave its duration out for the default"),
 	badFlag(field("ttl_ms"), "a loop may be silent for at most 24h: --ttl"),
 	badFlag(field("retry_after_ms"), "--retry-after 0s to 24h"),
 	badFlag(both(field("wait_ms"), verb("phase read")), "give --wait at most 60s, and repeat the command to wait longer"),

@@ -24,3 +24,16 @@ func TestHintsNameRoutesAndOthersTextStaysAsItIs(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheDurationOfALeaseIsRenamed(t *testing.T) {
+	for want, r := range map[string]*boardpb.Result{
+		`"message":"ttl_ms: 0 ms; 1 to 86400000","hint":"leave it out for the default","field":"ttl_ms"`: {Message: "duration_ms: 0 ms; 1 to 86400000"},
+		`"message":"the field duration_ms is unknown","hint":"use one of: ttl_ms","field":"duration_ms"`: {Message: "the field duration_ms is unknown", Hint: "use one of: ttl_ms"},
+	} {
+		r.Code, r.Field = boardpb.Code_CODE_BAD_REQUEST, "duration_ms"
+		w := httptest.NewRecorder()
+		if Write(w, r); !strings.Contains(w.Body.String(), want) {
+			t.Errorf("got %s, want %s", w.Body, want)
+		}
+	}
+}

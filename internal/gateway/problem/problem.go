@@ -3,6 +3,7 @@ package problem
 import (
 	"net/http"
 	"strconv"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -60,8 +61,8 @@ func reworded(call nextstep.Call, r *boardpb.Result) (*boardpb.Result, string) {
 	r = proto.CloneOf(r)
 	step := nextstep.Of(call, r)
 	r.Hint = step.HTTP()
-	if r.Field == "duration_ms" { // every request calls it ttl_ms
-		r.Field, r.Message = "ttl_ms", "ttl_ms is out of range"
+	if rest, outOfRange := strings.CutPrefix(r.Message, "duration_ms: "); outOfRange { // every request calls it ttl_ms
+		r.Field, r.Message, r.Hint = "ttl_ms", "ttl_ms: "+rest, "leave it out for the default"
 	}
 	return r, step.Name
 }
