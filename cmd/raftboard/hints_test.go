@@ -18,6 +18,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
+	"raftboard/internal/jsonform"
 	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
 )
@@ -208,7 +209,21 @@ func TestAHintOfAnOlderNodeKeepsTheBoardAndTheEndpoints(t *testing.T) {
 	if got := a.console.NodeHint("the board is 90 % full: "+full, board.AdviseRoom(&boardpb.BoardSettings{MaxBoardBytes: 100}, 90)...); !strings.Contains(got, purge) {
 		t.Errorf("the advice of stats is %q", got)
 	}
-	if got := a.console.WhyCommand(&wirepb.WhyRow{Command: "raftboard reopen k"}); got != "raftboard reopen k"+where {
-		t.Errorf("the command of why is %q", got)
+}
+
+func TestARowOfWhyFromAnotherReleaseKeepsItsFlagsAndItsRoute(t *testing.T) {
+	a, _ := calledWith(t, "why k -b other --as ann")
+	for sent, want := range map[string]string{
+		"reopen k":                        `reopen -b other --as ann k","route":"POST /items/reopen with {\"key\":\"k\"}"}`,
+		"release k --force --reason TEXT": `release -b other --as ann k --force --reason TEXT","route":"POST /items/release with {\"key\":\"k\"}"}`,
+		"trace facts/a@2":                 `trace -b other facts/a@2","route":"GET /trace?ref=facts/a@2"}`,
+		"phase complete p":                `phase complete -b other --as ann p","route":"POST /phases/p/complete"}`,
+		"phase complete p --as bob":       `phase complete -b other p --as bob","route":"POST /phases/p/complete"}`,
+		"reopen k --pin":                  `reopen k --pin -b other"}`,
+	} {
+		answer := &wirepb.WhyAnswer{Rows: []*wirepb.WhyRow{{Command: "raftboard " + sent}}}
+		if got := jsonform.AppendJSON(nil, jsonform.Why(1, "k", answer, a.console.WhyCommand), false); !bytes.Contains(got, []byte(want)) {
+			t.Errorf("%s gave %s, want %s", sent, got, want)
+		}
 	}
 }

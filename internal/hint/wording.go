@@ -60,6 +60,28 @@ func Behind(text string, candidates ...*boardpb.Wording) *boardpb.Wording {
 	return nil
 }
 
+// BehindCommand is Behind for a text that is exactly one command. An older node sends no data, so it also tries each
+// action with the words that stand in its slots.
+func BehindCommand(text string, sent *boardpb.Wording) *boardpb.Wording {
+	candidates := []*boardpb.Wording{sent}
+	for name, a := range Actions {
+		rest, named := strings.CutPrefix(text, "raftboard "+a.Command)
+		if sent != nil || !named || a.Command == "" {
+			continue
+		}
+		w, given := &boardpb.Wording{Template: "{" + name}, strings.Fields(rest)
+		for i, form := range strings.Fields(a.Args) {
+			if strings.Contains(form, "$") && i < len(given) {
+				w.Template += fmt.Sprintf(" $%c", 'a'+i)
+				w.Args = append(w.Args, given[i])
+			}
+		}
+		w.Template += "}"
+		candidates = append(candidates, w)
+	}
+	return Behind(text, candidates...)
+}
+
 // A word stands in a template after the name of an action.
 type word struct {
 	text    string

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
 	"raftboard/node"
@@ -333,6 +334,9 @@ func (s *forwardStream) hand(told []*ForwardCall, answer *wirepb.ForwardResponse
 		s.cancel()
 	}
 	s.mu.Unlock()
+	if r := answer.Result; r != nil && r.HintWording == nil { // without it, the gateway would show a command that names no board
+		r.HintWording = board.RecoverWording(r)
+	}
 	switch {
 	case call == nil:
 	case call.ask != nil:

@@ -56,9 +56,9 @@ func (con *Console) NodeHint(text string, candidates ...*boardpb.Wording) string
 // whereFlags make a command reach the same board.
 const whereFlags = hint.Address | hint.Token | hint.Board
 
-// WhyCommand is the command of a row of why. If an older node sent only its text, the flags go at the end.
+// WhyCommand is the command of a row of why. If this program does not know the command, the flags go at the end.
 func (con *Console) WhyCommand(row *wirepb.WhyRow) string {
-	if w := hint.Behind(row.GetCommand(), row.GetCommandWording()); w != nil || row.GetCommand() == "" {
+	if w := hint.BehindCommand(row.GetCommand(), row.GetCommandWording()); w != nil || row.GetCommand() == "" {
 		return hint.ShellWith(w, con.globalFlags)
 	}
 	return row.GetCommand() + con.globalFlags("", whereFlags)
@@ -75,16 +75,8 @@ func (con *Console) ErrorText(err error) string {
 		return err.Error()
 	}
 	reworded := &client.Error{Result: proto.CloneOf(e.Result)}
-	reworded.Result.Hint = con.NodeHint(e.Result.Hint, e.Result.HintWording, asExplainedHere(e.Result))
+	reworded.Result.Hint = con.NodeHint(e.Result.Hint, e.Result.HintWording, board.RecoverWording(e.Result))
 	return context + reworded.Error()
-}
-
-// asExplainedHere is the hint that a node of this release would give for the same fields. It stands in for the data
-// that an older node does not send.
-func asExplainedHere(r *boardpb.Result) *boardpb.Wording {
-	r = proto.CloneOf(r)
-	r.Message, r.HintWording = "", nil
-	return board.Explain(r).HintWording
 }
 
 // globalFlags returns those of the wanted flags that this call was given and that no variable supplies.
