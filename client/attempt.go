@@ -36,7 +36,7 @@ const closingTime = time.Minute
 
 // Finish ends the work on an item as Board.Work does when its function returns done and failure. It
 // completes the item, fails it so that it is free after retryAfter, parks it for a Permanent failure, or
-// gives it back for one that wraps ErrStopWork or comes after the end of ctx. It returns at most 3 s after ctx ends.
+// gives it back for one that wraps ErrStopWork. It sends nothing once ctx has ended.
 //
 // The Result answers the command that ended the lease; it is nil if none did. The error is the first
 // refusal, so both are set if the board refuses a result and Finish then fails, parks or gives back the item.
@@ -44,6 +44,7 @@ func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter
 	w := &worker{b: l.loop.b, working: ctx, retryAfter: func(*Lease) time.Duration { return retryAfter }}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	w.stopClaiming() // this is the last item of a worker that drains
+	w.noGrace.Store(true)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
 		if refused == nil {
 			res = got

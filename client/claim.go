@@ -134,6 +134,10 @@ type grant struct {
 	res *boardpb.Result
 }
 
+func (g grant) same(other grant) bool {
+	return g.key == other.key && g.res.Generation == other.res.Generation
+}
+
 // grants says whether a command can be granted a lease.
 func grants(cmd *boardpb.Command) bool {
 	switch op := cmd.Op.(type) {
@@ -198,49 +202,73 @@ func (l *Loop) adopt(work context.Context, cmd *boardpb.Command, ans answer) (le
 }
 
 // disownLater runs disown and then after in the background, unless the client closes.
-func (l *Loop) disownLater(cmd *boardpb.Command, after func(settled bool)) (started bool) {
-	done := make(chan struct{})
-	l.disowning.Store(cmd, done)
-	leave := func() { l.disowning.Delete(cmd); close(done) }
-	if started = l.c.start(func() { defer leave(); after(l.disown(cmd)) }); !started {
-		leave()
+func (l *Loop) disownLater(cmd *boardpb.Command, inUse func(grant) bool, after func()) (started bool) {
+	disown := func() { l.disown(cmd, inUse); after() }
+	if !grants(cmd) { // nothing is lost if the loop closes first
+		return l.c.start(disown)
 	}
+	_, started = l.tidyUp(disown)
 	return started
 }
 
-// awaitDisowning waits a little for the claims whose callers have left.
-func (l *Loop) awaitDisowning(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, partingTime)
-	defer cancel()
-	for _, done := range l.disowning.Range {
+// giveBackLater is giveBackAll in the background, where it can outlive the caller's context.
+func (l *Loop) giveBackLater(unawaited []grant, inUse func(grant) bool) (done <-chan struct{}) {
+	done, _ = l.tidyUp(func() { l.giveBackAll(unawaited, inUse) })
+	return done
+}
+
+// tidyUp starts a task for which Flush waits.
+func (l *Loop) tidyUp(task func()) (done chan struct{}, started bool) {
+	done = make(chan struct{})
+	l.tidying.Store(done, nil)
+	leave := func() { l.tidying.Delete(done); close(done) }
+	if started = l.c.start(func() { defer leave(); task() }); !started {
+		leave()
+	}
+	return done, started
+}
+
+// Flush waits until the client has withdrawn the claims of this handle whose callers gave up, and has given
+// back their grants. Call it before a process exits and leaves the loop open. If ctx ends first, it returns ctx's error.
+func (l *Loop) Flush(ctx context.Context) error {
+	for done := range l.tidying.Range {
 		select {
 		case <-done.(chan struct{}):
 		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
+	return nil
 }
 
 // disown finds out what became of a claim whose caller left, under the same identity,
-// and gives back what it was granted. It owns the claim's seq until it knows: a floor
+// and gives back what it was granted, except what is inUse. It owns the claim's seq until it knows: a floor
 // above it would tell the server that the grant was acknowledged, and keepalives would
 // then hold it for ever. It ends with an answer or with the client.
-func (l *Loop) disown(cmd *boardpb.Command) (settled bool) {
+func (l *Loop) disown(cmd *boardpb.Command, inUse func(grant) bool) {
 	defer l.win.finish(cmd.Seq)
 	for n := 0; ; n++ {
 		ans, err := l.settle(cmd)
 		if err == nil {
 			l.check(ans.result)
-			for _, g := range granted(cmd, ans.result) {
-				l.giveBack(g.key, g.res.Generation)
-			}
+			l.giveBackAll(granted(cmd, ans.result), inUse)
 			l.unlockUnawaited(cmd.GetPhaseLock(), ans.result)
-			return true
+			return
 		}
 		if concurrent.Closed(l.ended) {
-			return false
+			return
 		}
 		if CodeOf(err) != boardpb.Code_CODE_UNAVAILABLE || l.c.rest(l.c.ctx, backoff(n, 100*time.Millisecond, time.Second)) != nil {
-			return false
+			return
+		}
+	}
+}
+
+// giveBackAll gives back the grants that are not inUse. With a nil inUse, none is.
+func (l *Loop) giveBackAll(unawaited []grant, inUse func(grant) bool) {
+	for _, g := range unawaited {
+		if inUse == nil || !inUse(g) {
+			l.giveBack(g.key, g.res.Generation)
 		}
 	}
 }

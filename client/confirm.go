@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -20,14 +21,14 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 	} else {
 		waits.GetClaim().ConfirmMs = confirmMs(waits.GetClaim().GetDurationMs())
 	}
-	ans, err := l.await(ctx, waits, false)
+	ans, err := l.await(ctx, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
 	switch code := ans.result.GetCode(); {
 	case err != nil:
 	case code == boardpb.Code_CODE_NOT_ACTIVE, code == boardpb.Code_CODE_REQUEST_ID_REUSED:
 		// At feature level 1 every grant lasts its whole duration. A caller's own key may have been used in that way before.
 		ans, _, err = l.search(ctx, work, waiting(cmd, wait))
 	case ans.result.Outcome == boardpb.Outcome_OUTCOME_OK:
-		return l.confirm(WithIdempotencyKey(ctx, ""), work, cmd, ans.result)
+		return l.confirm(ctx, work, waits, ans)
 	}
 	return ans, err
 }
@@ -41,39 +42,53 @@ func confirmMs(durationMs int64) int64 {
 }
 
 // confirm claims the granted keys again, which gives them their whole duration and lets keepalives renew
-// them. Only then are there Leases. If a grant has lapsed, confirm keeps nothing and answers with a refusal.
-func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, res *boardpb.Result) (answer, error) {
+// them. Only then are there Leases. If a grant has lapsed, confirm gives back the others and answers with a refusal.
+func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer answer) (answer, error) {
+	res, ownKey := offer.result, stringFrom(ctx, identityKey) != ""
+	ctx = WithIdempotencyKey(ctx, "")
 	offered := granted(cmd, res)
-	first := offered[0]
-	if res.Replayed { // the lease may have ended long ago, and a claim would take the key anew
-		beat := &boardpb.Heartbeat{Key: first.key, Generation: first.res.Generation}
-		ans, err := l.submit(ctx, work, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: beat}})
-		if err == nil && lapsed(ans.result) {
-			l.giveBackUnused(offered[1:])
-			return ans, nil
+	inUse := func(g grant) bool { // to the confirming claim, every offered grant is a renewal
+		if i := slices.IndexFunc(offered, g.same); i >= 0 {
+			return l.mayBeInUse(cmd, offered[i], res.Replayed)
 		}
+		return l.mayBeInUse(cmd, g, false)
 	}
-	op := &boardpb.Claim{Keys: cmd.GetClaim().GetKeys()}
-	if len(op.Keys) == 0 {
-		op.Key = first.key
+	refuse := func(kept []grant) (answer, error) {
+		select {
+		case <-l.giveBackLater(append(kept, offered...), inUse):
+		case <-ctx.Done():
+		}
+		return answer{result: &boardpb.Result{Code: boardpb.Code_CODE_LEASE_EXPIRED, Key: offered[0].key, Rev: res.Rev,
+			Message: "the grant of " + offered[0].key + " ended before this client could confirm it", Hint: "claim again"}}, nil
 	}
-	again := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
-	ans, err := l.await(ctx, again, true)
-	if err != nil {
+
+	over, err := l.overSince(ctx, res, offered)
+	switch {
+	case err != nil:
+		l.giveBackLater(offered, inUse)
+		return answer{}, err
+	case len(over) > 0 && ownKey: // a retry gets the first answer, however old it is
+		offer.leases = l.adopt(work, cmd, offer)
+		for _, i := range over {
+			offer.leases[i].lose(boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, false)
+		}
+		return offer, nil
+	case len(over) > 0:
+		return refuse(nil)
+	}
+
+	again := confirmation(cmd, offered[0].key)
+	ans, err := l.await(ctx, again, true, inUse)
+	refused := ans.result.GetCode() != boardpb.Code_CODE_UNSPECIFIED
+	if refused || errors.Is(err, ErrNotDone) { // as when ctx has ended; after other errors await gives back
+		l.giveBackLater(offered, inUse)
+	}
+	if refused || err != nil {
 		return ans, err
 	}
 	kept := granted(again, ans.result)
-	same := len(kept) == len(offered)
-	for i := range kept {
-		same = same && kept[i].res.Generation == offered[i].res.Generation
-	}
-	if !same {
-		l.giveBackUnused(append(kept, offered...))
-		if ans.result.Code == boardpb.Code_CODE_UNSPECIFIED {
-			ans.result = &boardpb.Result{Code: boardpb.Code_CODE_LEASE_EXPIRED, Key: first.key, Rev: ans.result.Rev,
-				Message: "the grant of " + first.key + " ended before this client could confirm it", Hint: "claim again"}
-		}
-		return ans, nil
+	if !slices.EqualFunc(kept, offered, grant.same) {
+		return refuse(kept)
 	}
 	// To the caller, this is the grant and no renewal.
 	ans.result.Rev, ans.result.Replayed, ans.result.Renewed = res.Rev, res.Replayed, res.Renewed
@@ -84,6 +99,41 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, res *boa
 	return ans, nil
 }
 
+// confirmation repeats the terms of cmd, because the grant may have gone to an earlier waiter of the loop with other terms.
+func confirmation(cmd *boardpb.Command, key string) *boardpb.Command {
+	op := &boardpb.Claim{Key: key}
+	if next := cmd.GetClaimNext(); next != nil {
+		op.DurationMs, op.MaxAttempts = next.DurationMs, next.MaxAttempts
+	} else {
+		asked := cmd.GetClaim()
+		op.Key, op.Keys, op.DurationMs, op.MaxAttempts = asked.Key, asked.Keys, asked.DurationMs, asked.MaxAttempts
+	}
+	return &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
+}
+
+// overSince returns the indexes of the grants that have ended since a replayed answer was first given.
+// A claim would take their keys anew.
+func (l *Loop) overSince(ctx context.Context, res *boardpb.Result, offered []grant) (over []int, err error) {
+	if !res.Replayed {
+		return nil, nil
+	}
+	if len(res.Results) > 0 { // a replay for several keys gives an expiry only for the leases that live
+		for i, g := range offered {
+			if g.res.ExpiresTMs == 0 {
+				over = append(over, i)
+			}
+		}
+		return over, nil
+	}
+	// The heartbeat extends nothing, so that the grant still lapses if no confirmation follows.
+	beat := &boardpb.Heartbeat{Key: offered[0].key, Generation: res.Generation, ExtendMs: new(int64(1))}
+	ans, err := l.submit(ctx, ctx, &boardpb.Command{Op: &boardpb.Command_Heartbeat{Heartbeat: beat}})
+	if err == nil && (lapsed(ans.result) || ans.result.Code == boardpb.Code_CODE_LOOP_ENDED) {
+		return []int{0}, nil
+	}
+	return nil, err
+}
+
 // lapsed tells a refusal which says that a lease has ended while its loop lives.
 func lapsed(res *boardpb.Result) bool {
 	_, err := refusal(res)
@@ -91,11 +141,9 @@ func lapsed(res *boardpb.Result) bool {
 	return over && !errors.Is(err, ErrLoopEnded)
 }
 
-// giveBackUnused gives back the grants that the loop did not hold before and that no caller has got.
-func (l *Loop) giveBackUnused(grants []grant) {
-	for _, g := range grants {
-		if !g.res.Renewed && l.Held(g.key, g.res.Generation) == nil {
-			l.giveBack(g.key, g.res.Generation)
-		}
-	}
+// mayBeInUse tells that somebody may work under a grant of cmd, so that it must not be given back. If the board
+// recalls an answer for several keys, it does not say which of them the loop held before, and an attached handle
+// cannot know. Those that are new then lapse unconfirmed.
+func (l *Loop) mayBeInUse(cmd *boardpb.Command, g grant, recalled bool) bool {
+	return g.res.Renewed || l.Held(g.key, g.res.Generation) != nil || recalled && l.attached && len(cmd.GetClaim().GetKeys()) > 1
 }

@@ -252,7 +252,7 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
 		duration: duration, grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
 		// Keepalives may not cover a lease that was let go and claimed again, nor one that Do got and nobody has confirmed.
-		explicit: g.res.Renewed || cmd.GetClaimNext().GetConfirmMs() > 0,
+		explicit: g.res.Renewed || cmd.GetClaimNext().GetConfirmMs() > 0 || cmd.GetClaim().GetConfirmMs() > 0,
 	}
 	if lease.duration <= 0 {
 		lease.duration = left

@@ -23,8 +23,8 @@ type Loop struct {
 	win      *window
 	care     care // of the keeper
 
-	disowning sync.Map   // claims whose callers left, each with a channel that is closed once its grants are given back
-	granting  sync.Mutex // two answers may carry the same grant, and must get the same Lease
+	tidying  sync.Map   // the channels that Flush waits for
+	granting sync.Mutex // two answers may carry the same grant, and must get the same Lease
 
 	mu     sync.Mutex
 	leases map[*Lease]bool
@@ -96,6 +96,7 @@ func (l *Loop) resume(ctx context.Context) error {
 
 // AttachLoop makes a handle of a loop that another process opened, for one-shot callers.
 // Its writes carry idempotency keys, and this client renews neither it nor its leases.
+// After a cancelled claim, call [Loop.Flush] before the process exits.
 func (b *Board) AttachLoop(id string) *Loop {
 	l := newLoop(b, id)
 	l.attached, l.manual = true, true
@@ -138,7 +139,7 @@ func (l *Loop) apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result
 func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	cmd.Loop = l.id
 	if waitOf(cmd) > 0 {
-		ans, err := l.await(ctx, cmd, true)
+		ans, err := l.await(ctx, cmd, true, nil)
 		if err == nil {
 			ans.leases = l.adopt(work, cmd, ans)
 		}
@@ -151,7 +152,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 			ans.leases = l.adopt(work, cmd, ans)
 			l.check(ans.result)
 		case errors.Is(err, ErrUnknown) && grants(cmd) && !l.attached:
-			l.disownLater(cmd, func(bool) {})
+			l.disownLater(cmd, nil, func() {})
 		}
 		return ans, err
 	}
@@ -165,7 +166,7 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	cmd.Seq, cmd.Floor = seq, floor
 	ans, err := l.b.submit(ctx, cmd)
 	if errors.Is(err, ErrUnknown) {
-		if grants(cmd) && l.disownLater(cmd, func(bool) {}) {
+		if grants(cmd) && l.disownLater(cmd, nil, func() {}) {
 			return ans, err // disown finishes the seq: until then the floor stays below it
 		}
 		l.win.finish(seq)
@@ -237,7 +238,13 @@ func (l *Loop) Leases() []*Lease {
 // Close ends the loop on the server, which frees what it still holds, and stops renewing
 // it. Calls in flight should have returned before. A loop that ended already is no error.
 func (l *Loop) Close(ctx context.Context) error {
-	l.awaitDisowning(ctx) // closing the loop before an unawaited item is given back would cost it an attempt
+	patience := partingTime
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/2)
+	}
+	flushing, cancel := context.WithTimeout(ctx, patience)
+	_ = l.Flush(flushing) // if it fails, closing frees an unawaited item too, but may cost it an attempt
+	cancel()
 	ans, err := l.submit(ctx, ctx, &boardpb.Command{Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{Loop: l.id}}})
 	l.mu.Lock()
 	held, first := l.held(), !l.over

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -47,7 +46,8 @@ func (l *Loop) WaitForNewsAfter(ctx context.Context, rev uint64, wait time.Durat
 // await sends a claim that stays on the board until what is in its way is gone, or a wait for news. Its identity is a
 // key and not a seq: a seq that is open for minutes would hold back the floor of the loop, and
 // with it the loop's other calls. With timed, the answer tells closely when a lease that it grants will end.
-func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool) (answer, error) {
+// inUse is for disown, if no answer comes.
+func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool, inUse func(grant) bool) (answer, error) {
 	key, release := l.c.keyFor(ctx)
 	cmd.Loop, cmd.IdempotencyKey = l.id, key
 	l.b.address(ctx, cmd)
@@ -77,25 +77,14 @@ func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool) (ans
 	if onBoard && (errors.Is(err, ErrNotDone) || errors.Is(err, ErrLimitRequests)) {
 		err = unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, errors.Unwrap(err), "it waited on the board, and then no node told what became of it")
 	}
-	if err != nil {
-		return ans, l.withdraw(ctx, cmd, release, err)
+	if err != nil && !errors.Is(err, ErrNotDone) {
+		l.disownLater(cmd, inUse, release)
+		return ans, err
 	}
-	release()
-	l.check(ans.result)
-	return ans, nil
-}
-
-// withdraw disowns a command that await gave up with err, and returns the error for its caller. The
-// process of an attached loop may exit once it has cancelled a claim, so withdraw waits a little for it.
-func (l *Loop) withdraw(ctx context.Context, cmd *boardpb.Command, release func(), err error) error {
-	var withdrawn atomic.Bool
-	l.disownLater(cmd, func(settled bool) { release(); withdrawn.Store(settled) })
-	if l.attached && grants(cmd) && errors.Is(ctx.Err(), context.Canceled) {
-		if l.awaitDisowning(l.c.ctx); withdrawn.Load() {
-			return unanswered(boardpb.Proposed_PROPOSED_NO, ctx.Err(), "the claim was cancelled")
-		}
+	if release(); err == nil {
+		l.check(ans.result)
 	}
-	return err
+	return ans, err
 }
 
 // settle finds out what became of a claim whose caller left. One that waits is ended.

@@ -87,7 +87,11 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 		if ans, err = l.waitInLine(ctx, work, cmd, last, until); err != nil || !lapsed(ans.result) {
 			break
 		}
-		ans, last, err = l.search(ctx, work, waiting(cmd, 0)) // the grant came while this program was suspended or cut off
+		// The grant came while this program was suspended or cut off, or a newer takeover has ended it.
+		if cmd = waiting(cmd, 0); cmd.GetClaim() != nil {
+			cmd.GetClaim().Takeover = false
+		}
+		ans, last, err = l.search(ctx, work, cmd)
 	}
 	return cause.unlessDeleted(ctx, ans), err
 }

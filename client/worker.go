@@ -136,7 +136,7 @@ type worker struct {
 	claiming     context.Context // ends when no more items are to be claimed
 	stopClaiming context.CancelFunc
 	working      context.Context // ends when the work is aborted
-	unanswered   atomic.Bool     // a call after the abort got no answer in time
+	noGrace      atomic.Bool     // calls end with working, not partingTime after it
 
 	limitRefused atomic.Pointer[time.Time] // when the cluster last refused a claim for its attempt limit
 
@@ -320,14 +320,14 @@ func (w *worker) close(loop *Loop) {
 // callContext bounds a call that a drain must not interrupt. An abort shortens it, and once the
 // cluster has left such a call unanswered, the remaining ones do not wait at all.
 func (w *worker) callContext(timeout time.Duration) (context.Context, context.CancelFunc) {
-	if w.unanswered.Load() {
+	if w.noGrace.Load() {
 		return w.working, func() {}
 	}
 	parent, release := outlast(w.working, partingTime)
 	ctx, cancel := context.WithTimeout(parent, timeout)
 	return ctx, func() {
 		if parent.Err() != nil {
-			w.unanswered.Store(true)
+			w.noGrace.Store(true)
 		}
 		cancel()
 		release()

@@ -195,7 +195,8 @@ func TestASignalToRunCostsTheItemNoAttempt(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // as above, for a test that runs under nohup
 	for i, script := range []string{
 		"kill -INT $PPID; exec sleep 120", "kill -TERM $PPID; exec sleep 120", "kill -HUP $PPID; exec sleep 120",
-		"kill -TERM $PPID $$", // a service manager signals every process
+		// A service manager signals every process, here the child first. run waits for the rest of the child's group, so it sees its own signal.
+		"(while kill -0 $$ 2>/dev/null; do sleep 0.1; done; kill -TERM $PPID; sleep 9) & kill -TERM $$",
 	} {
 		key := fmt.Sprint("claims/", i)
 		c.run("post", key, "1")

@@ -10,6 +10,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // waiterTTL is how long a killed process stays in the line for a key.
@@ -34,7 +35,8 @@ func (c *claimant) take(ctx context.Context) (*boardpb.Result, error) {
 	case f.wait < 0 || f.wait > client.MaxWait:
 		return nil, exitcode.Usagef("--wait 5m", "--wait %v is not between 0 and %v", f.wait, client.MaxWait)
 	case f.ttlSet && f.ttl < time.Millisecond: // the client would take 0 for the default
-		return nil, cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short; the minimum is 1ms", f.ttl), "--ttl 1m")
+		return nil, cli.RefusedByNode(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "duration_ms",
+			Message: fmt.Sprintf("duration_ms: %d ms; 1 to %d", f.ttl.Milliseconds(), state.MaxLeaseMs)})
 	}
 	ctx = client.WithOnWait(ctx, func(r *boardpb.Result) { c.a.console.Warn("%s; waiting up to %v", r.GetMessage(), f.wait) })
 	deadline := time.Now().Add(f.wait)
@@ -43,9 +45,6 @@ func (c *claimant) take(ctx context.Context) (*boardpb.Result, error) {
 			return nil, err
 		}
 		r, err := c.claim(ctx, wait)
-		if ctx.Err() != nil && c.ttl == 0 && errors.Is(err, client.ErrUnknown) && wait > 0 {
-			c.a.console.Warn("warning: the claim may still wait for its turn: %v", err)
-		}
 		ownWait := wait > 0 && c.ttl > 0
 		if !ownWait || ctx.Err() != nil || r.GetOutcome() != boardpb.Outcome_OUTCOME_CANCELLED && !errors.Is(err, client.ErrLoopEnded) {
 			if r, err = cli.Settled(r, err); err == nil && ownWait {
@@ -65,6 +64,7 @@ func (c *claimant) claim(ctx context.Context, wait time.Duration) (r *boardpb.Re
 	f, loop := c.flags, c.loop
 	if c.handsOver { // the keepalives of other processes cover a grant only if it came under an idempotency key
 		loop = c.b.AttachLoop(loop.ID())
+		defer c.withdraw(ctx, loop)
 	}
 	opts := client.ClaimOptions{Duration: f.ttl, Takeover: f.takeover, After: f.after, Wait: wait, MaxAttempts: f.maxAttempts}
 	switch {
@@ -76,6 +76,18 @@ func (c *claimant) claim(ctx context.Context, wait time.Duration) (r *boardpb.Re
 		_, r, err = loop.ClaimAll(ctx, c.keys, opts)
 	}
 	return r, err
+}
+
+// withdraw lets the client take back an interrupted claim before this process exits.
+func (c *claimant) withdraw(ctx context.Context, loop *client.Loop) {
+	if ctx.Err() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.LastWords)
+	defer cancel()
+	if loop.Flush(ctx) != nil {
+		c.a.console.Warn("warning: the claim may still wait for its turn: no node answered within %v", cli.LastWords)
+	}
 }
 
 // open opens a loop unless there is one. The client keeps it alive while this process lives.
