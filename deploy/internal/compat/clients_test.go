@@ -52,6 +52,12 @@ func (c *cluster) newOperations() (errs []error) {
 func (c *cluster) useNewOperations() {
 	c.t.Helper()
 	must(c.t, errors.Join(c.newOperations()...))
+	// A backup for level 1 is refused while a delay runs, and board time passes only with the next entry of the log.
+	b := c.board()
+	c.await("the delay of the new item is over", func() bool {
+		queue, _, err := b.Queue(c.t.Context(), "claims/z-*", client.ReadOptions{})
+		return err == nil && queue.GetCounts().GetDelayed() == 0
+	})
 }
 
 func (c *cluster) wantNewOperationsRefused(advice string) {
