@@ -72,9 +72,10 @@ func upgradeAndReturn(t *testing.T, released string) {
 		c.wantText(c.Eventually("raftboard status"), "FEATURE LEVEL "+level)
 		c.wantData(nodes...)
 	}
-	c.follow("1. Prepare")
+	c.wantRefusal(machines.Blocks(t, c.page, "2. Install the new version")[0], "repeat step 1")
+	c.Eventually("raftboard status | grep 'healthy.*3/3 voters'")
 	level := strings.TrimSpace(c.Eventually("raftboard status -o 'template={{.level}}'"))
-	c.Run("export level=" + level)
+	c.follow("1. Prepare")
 	c.follow("2. Install the new version")
 	want("/usr/bin/raftboard", level)
 	c.follow("Return to the old binary")
