@@ -20,7 +20,7 @@ import (
 // because nodes convert backups to level 1 for a caller that states none.
 const featureLevel = "3"
 
-// Config says where the nodes are and who the client is. Start from DefaultConfig.
+// Config says where the nodes are and who the client is. A zero field takes its value from DefaultConfig.
 type Config struct {
 	// Endpoints are gRPC addresses of nodes, host:port, asked in this order. One is
 	// enough to start: answers name the leader, and a client in use asks for the members
@@ -28,7 +28,7 @@ type Config struct {
 	// no member answers; only a client that was idle while all of them were replaced
 	// depends on them. A DNS name that follows the nodes serves that too.
 	Endpoints []string
-	// As is the name the client states to a server with --auth off (SPEC F-11), and whom an operator
+	// As is the name the client states to a server with --auth off, and whom an operator
 	// acts as where credentials are checked. User is who it is with --auth off if As is empty.
 	As, User string
 	// Token is the credential for a server with --auth token. It is sent over TLS alone. A TokenFile is
@@ -262,14 +262,14 @@ const (
 )
 
 // WithCallID gives the calls made with ctx a call_id: opaque, at most 128 bytes, shown
-// in the events of these calls, deciding nothing (SPEC F-23).
+// in the events of these calls, deciding nothing.
 func WithCallID(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, callIDKey, id)
 }
 
 // WithIdempotencyKey gives the next write made with ctx this identity in place of one
 // made by the client: a repeat within an hour, also by another process, is answered with
-// the first Result (SPEC F-7). One key is for one write.
+// the first Result. One key is for one write.
 func WithIdempotencyKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, identityKey, key)
 }

@@ -75,7 +75,7 @@ func (p proposedError) Error() string {
 	return "proposed: " + strings.ToLower(strings.TrimPrefix(boardpb.Proposed(p).String(), "PROPOSED_"))
 }
 
-// The sentinels for errors.Is, one per code (SPEC 1.4).
+// The sentinels for errors.Is, one per code.
 var (
 	ErrBadRequest          error = codeError(boardpb.Code_CODE_BAD_REQUEST)
 	ErrBadKey              error = codeError(boardpb.Code_CODE_BAD_KEY)

@@ -9,10 +9,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Input returns the value with which the item was posted, or nil if it was not posted. That is Value,
-// unless a checkpoint or an earlier result has replaced it. Input then reads the posted version, and
-// returns ErrCompacted if the board gave it up below feature level 3. For an item that was posted below feature
-// level 2, the board does not know that version, and Input is Value.
+// Input returns the value with which the item was posted, or nil if it was not posted. The value is JSON,
+// so decode it with json.Unmarshal. It is the same as Value, unless a checkpoint or an earlier result has
+// replaced that. Input then reads the posted version, and returns ErrCompacted if the board gave it up below
+// feature level 3. For an item that was posted below feature level 2, the board does not know that version,
+// and Input is Value.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
 	return l.loop.b.InputOf(ctx, l.claimed)
 }

@@ -46,7 +46,7 @@ type Turn struct {
 }
 
 // NoticeHook wraps what decides after each turn whether a member goes on: it decides as before, and
-// where the member goes on it is given a notice, if there is one (SPEC SM-52). Without an inner
+// where the member goes on it is given a notice, if there is one. Without an inner
 // decision it goes on after calls of tools, and after a turn without any unless stopWithout is set.
 // The host adds the notice to the conversation as a user's message.
 func (l *Loop) NoticeHook(inner func(context.Context, Turn) (bool, error), stopWithout bool) func(context.Context, Turn) (goOn bool, notice string, err error) {

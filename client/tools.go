@@ -21,7 +21,7 @@ import (
 )
 
 // Tool is a function of the board as a host offers it to a model: a name, what the model is
-// told of it, and the JSON Schema (draft 2020-12) of its input (SPEC BB-1).
+// told of it, and the JSON Schema (draft 2020-12) of its input.
 type Tool struct {
 	Name        string          `json:"name"`
 	Description string          `json:"description"`

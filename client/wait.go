@@ -11,7 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// MaxWait is the longest that a claim may wait (SPEC LS-16).
+// MaxWait is the longest that a claim may wait.
 const MaxWait = 10 * time.Minute
 
 // MaxNewsWait is the longest that any board lets a loop wait for news. It is 10 minutes unless the
@@ -33,7 +33,7 @@ func (l *Loop) WaitForNews(ctx context.Context, wait time.Duration, paths ...str
 	return l.WaitForNewsAfter(ctx, 0, wait, paths...)
 }
 
-// WaitForNewsAfter is WaitForNews for more than files (SPEC X-5): kv:PATTERN and lease:PATTERN are
+// WaitForNewsAfter is WaitForNews for more than files: kv:PATTERN and lease:PATTERN are
 // keys and their leases, phase:PATTERN phases and desk:PATTERN desks that another loop changed behind a
 // rev. File.Changed names ten of them at most, and File.More says that there are others. That rev is
 // the one of an answer that showed the caller what there is, or of the last wait: then nothing is

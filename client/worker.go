@@ -39,8 +39,8 @@ type WorkOptions struct {
 	OnProgress func(WorkProgress)
 }
 
-// Done is what a work function hands in. ResultsKey, an owned key of this principal,
-// receives the result in the commit that completes the item.
+// Done is what a work function hands in. Result is JSON, so encode it with json.Marshal. ResultsKey,
+// an owned key of this principal, receives the result in the commit that completes the item.
 type Done struct {
 	Result     []byte
 	ResultsKey string

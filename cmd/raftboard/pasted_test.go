@@ -100,6 +100,15 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	}
 }
 
+func TestTheFirstBlockOfTheCredentialsPageWorksWithoutTLS(t *testing.T) {
+	t.Parallel()
+	const page = "docs/credentials.md"
+	_, addr := launchNode(t)
+	args := strings.Fields(blockLines(t, page, "sh")[0])[1:]
+	out, said, _ := raftboard(t, t.TempDir(), []string{"RAFTBOARD_ENDPOINTS=" + addr, "RAFTBOARD_TIMEOUT=1m"}, args...)
+	checkShownOutput(t, page, out+said)
+}
+
 func TestTheProgramOfTheGoPageWorksOffItsItems(t *testing.T) {
 	t.Parallel()
 	_, addr := launchNode(t)
