@@ -61,7 +61,7 @@ raftboard results 'claims/*'`,
 		cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()),
 		manual.Commands(a.console, version()),
 	) {
-		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "delete": {"rm", "remove"}}[c.Name()]
+		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "set": {"put"}, "delete": {"rm", "remove"}}[c.Name()]
 		root.AddCommand(c)
 	}
 	cli.AllowDays(root)

@@ -58,6 +58,7 @@ var Actions = map[string]Action{
 	"claim-next":    {"claim", "--next $1", inLoop, `POST /claims with {"next":$1}`},
 	"claims":        {"claims", "", readsBoard, "GET /claims"},
 	"claims-parked": {"claims", "--parked", readsBoard, "GET /claims?state=parked"},
+	"complete":      {"complete", "$1", inLoop, ""},
 	"fail":          {"fail", "$1", inLoop, ""},
 	"force-release": {"release", "$1 --force --reason TEXT", inLoop, `POST /items/release with {"key":$1}`},
 	"reopen":        {"reopen", "$1", onBoard, `POST /items/reopen with {"key":$1}`},

@@ -8,6 +8,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/hint"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/units"
 )
@@ -42,6 +43,9 @@ func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) e
 				return err
 			}
 			continue
+		}
+		if !is && strings.Contains(arg, "*") && !strings.Contains(arg, ":") {
+			return exitcode.Usagef("to add it as a namespace, give "+hint.Quote(arg+":mode=shared"), "%q is a pattern without a setting", arg)
 		}
 		if !is {
 			return exitcode.Usagef("max_value_bytes=1MiB", "%q is not NAME=NUMBER", arg)

@@ -76,7 +76,8 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 		return client.Config{}, err
 	}
 	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
-		return client.Config{}, exitcode.Usagef("--cacert ca.crt", "a token is sent over TLS alone, and --cacert does not say whom to believe")
+		return client.Config{}, exitcode.Usagef("a token needs TLS, so give --cacert FILE, or leave the token out for raftboard dev",
+			"a token is sent over TLS alone, and --cacert is not set")
 	}
 	if err := rem.g.checkToken(rem.console); err != nil {
 		return client.Config{}, err

@@ -116,8 +116,8 @@ func (a *app) deleteCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key",
 		Long: `If the key is written again, its version numbers continue.`,
-		Example: `raftboard set draft 1
-raftboard delete draft --if-version 1`,
+		Example: `raftboard set plan/old 1
+raftboard delete plan/old`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if c.Flags().Changed("if-version") && version == 0 { // the board would delete any version

@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -19,6 +20,9 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 			return userfile.QuotesHint
 		}
 		return cmd.UseLine() + "   (--help says more)"
+	}
+	if !cmd.HasParent() && (slices.Contains(args, "namespace") || slices.Contains(args, "namespaces")) {
+		return "to add a namespace: raftboard board settings 'NAME/**:mode=shared'"
 	}
 	for distance := 1; distance <= 2; distance++ { // the nearest first
 		cmd.SuggestionsMinimumDistance = distance
@@ -42,11 +46,31 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 func FlagError(cmd *cobra.Command, err error) error {
 	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
 	if typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { // --from for --from-rev, --cites for --cite
-			if strings.Contains(f.Name, typed) || strings.HasPrefix(typed, f.Name) {
-				hint = "--" + f.Name + "?   " + cmd.CommandPath() + " --help"
-			}
-		})
+		if meant := meantFlag(cmd, typed); meant != "" {
+			hint = meant + "?   " + cmd.CommandPath() + " --help"
+		}
+	}
+	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is && bad.GetFlag().Value.Type() == "duration" {
+		hint = "give --" + bad.GetFlag().Name + " a number with a unit, such as 30s, 5m or 2h"
 	}
 	return exitcode.Usagef(hint, "%v", err)
+}
+
+// meantFlag guesses which flag an unknown name stands for, or returns "".
+func meantFlag(cmd *cobra.Command, typed string) (meant string) {
+	if slices.Contains([]string{"json", "jsonl", "yaml"}, typed) {
+		return "-o " + typed
+	}
+	// Cobra finds typing errors only in the names of commands, so each flag poses as one.
+	speller := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/4)}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { // --from for --from-rev, --cites for --cite
+		if strings.Contains(f.Name, typed) || strings.HasPrefix(typed, f.Name) {
+			meant = "--" + f.Name
+		}
+		speller.AddCommand(&cobra.Command{Use: f.Name, Hidden: f.Hidden, RunE: cmd.RunE})
+	})
+	if near := speller.SuggestionsFor(typed); meant == "" && len(near) > 0 {
+		return "--" + near[0]
+	}
+	return meant
 }

@@ -37,16 +37,18 @@ func (a *app) runCommand() *cobra.Command {
 		Long: `run claims the key, and renews the lease while CMD runs. If CMD exits with 0, run completes the
 item, so nobody can claim it again. Otherwise it fails the item, which --next offers again after 1s,
 doubling up to 5m. run exits with CMD's code, with 4 if the key is held or done, and with 124 if
-there is nothing to claim.
+there is nothing to claim. So --claim works as a lock only once: to take turns at a key, use
+"raftboard claim KEY --wait 5m" and "raftboard release".
 
 If run is interrupted or killed, it stops CMD and releases the item. If it loses the lease or its
 token is revoked, it sends SIGTERM to CMD's process group, SIGKILL 10s later, and exits with 4.
 
-CMD gets the variables that "raftboard work --help" lists. It can read its item with raftboard get.
-What it sets or appends is recorded as partial work.`,
+Unlike work, run neither puts the item on stdin nor stores stdout. CMD reads its item with
+"raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
+appends is recorded as partial work. "raftboard work --help" lists its other variables.`,
 		Example: `raftboard run --claim claims/migrate --ttl 1m -- echo migrating
 raftboard post claims/resize '"cat.png"'
-raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw'`,
+raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && echo'`,
 		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			f.ttlSet = c.Flags().Changed("ttl")
@@ -65,7 +67,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw'`,
 	c.Flags().BoolVar(&f.takeover, "takeover", false, "take the lease even if another loop of yours holds it")
 	f.declareWait(c.Flags())
 	f.declareLimit(c.Flags())
-	c.Flags().StringVar(&f.result, "result", "", "store this JSON file, which CMD writes, as the result; one that is too large parks the item")
+	c.Flags().StringVar(&f.result, "result", "", "store this JSON `FILE`, which CMD writes, as the result; one that is too large parks the item")
 	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
 	return c

@@ -109,7 +109,8 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	a.g.Loop = c.loop.ID()
 	r.Loop = a.g.Loop
 	if !a.console.Out.Machine() {
-		defer a.console.Suggest("to save partial work: {append YOUR_KEY TEXT --text --for-claim $key --loop $loop}", cmp.Or(cli.First(keys), r.GetKey()), r.Loop)
+		defer a.console.Suggest("to finish: {complete $key --loop $loop}\nto save partial work: {append YOUR_KEY TEXT --text --for-claim $key --loop $loop}",
+			cmp.Or(cli.First(keys), r.GetKey()), r.Loop)
 	}
 	if len(keys) > 1 {
 		var all []string
@@ -320,8 +321,9 @@ func (a *app) unparkCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Put a parked item back in the queue, with fresh attempts",
 		Long: `A parked item is out of the queue, because it used up its attempts or its worker parked it.
 "raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.`,
-		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky`,
-		Args:    cobra.ExactArgs(1),
+		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky
+raftboard claims 'claims/*' --parked -o name | xargs -I KEY raftboard unpark KEY`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.lease(ctx, "unparked", args[0],
 				&boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: args[0]}}})
