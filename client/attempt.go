@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
 )
 
 // Attempt tells how Board.Work's attempt at an item ended.
@@ -231,8 +232,19 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 func (w *worker) record(lease *Lease) *boardpb.Lease {
 	ctx, cancel := context.WithTimeout(w.working, partingTime)
 	defer cancel()
-	got, _, _ := w.b.Get(ctx, lease.Key(), ReadOptions{})
-	return got.GetLease()
+	got, _, err := w.b.Get(ctx, lease.Key(), ReadOptions{})
+	if !errors.Is(err, ErrNotFound) {
+		return got.GetLease()
+	}
+	// A key that serves as a lock has a record but no value.
+	found, _, _ := w.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: lease.Key(), Limit: 1, States: []boardpb.LeaseState{
+		boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
+		boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED,
+	}}, ReadOptions{})
+	if len(found.GetLeases()) == 0 {
+		return nil
+	}
+	return found.Leases[0].GetLease()
 }
 
 // maxReason is how many bytes of valid UTF-8 a failure may carry.

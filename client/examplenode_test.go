@@ -25,6 +25,9 @@ func startDevNode() (endpoint string, stop func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
+	for poll := time.Tick(10 * time.Millisecond); node.Ready() != nil; {
+		<-poll // until it has elected itself
+	}
 	return node.GRPCAddr(), func() {
 		if err := node.Stop(context.Background()); err != nil {
 			log.Fatal(err)

@@ -179,7 +179,7 @@ func (l *Lease) Release(ctx context.Context) (*boardpb.Result, error) {
 }
 
 // LetGo stops renewing the lease: it runs out within its duration. Nothing is sent
-// before it returns. This is what happens when the context of the work ends; Release,
+// before it returns. This is what happens when the context of the work ends; GiveBack,
 // which frees the item at once, is for work that has really stopped.
 //
 // Deprecated: Use [Lease.GiveBack] to free the item at once, or cancel the context of the claim to let the lease run out.

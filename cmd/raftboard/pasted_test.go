@@ -126,7 +126,7 @@ func TestTheProgramOfTheGoPageWorksOffItsItems(t *testing.T) {
 	}
 }
 
-func TestTheWorkerOfTheGoPageReportsErrorsAndStopsInOrder(t *testing.T) {
+func TestTheExampleWorkerReportsErrorsAndStopsInOrder(t *testing.T) {
 	t.Parallel()
 	page, binary := repoFile(t, "docs/go.md"), filepath.Join(t.TempDir(), "worker")
 	if out, err := exec.Command("go", "build", "-o", binary, "raftboard/client/examples/worker").CombinedOutput(); err != nil {

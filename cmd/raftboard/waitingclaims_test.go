@@ -80,7 +80,8 @@ func (c *waitingCase) run(steps []string) {
 		case "hold/1":
 			held[args[0]], res, err = other.Claim(ctx, args[0], client.ClaimOptions{Duration: time.Hour})
 		case "release/1":
-			res, err = held[args[0]].Release(ctx)
+			res, err = other.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: &boardpb.Release{
+				Key: args[0], Generation: held[args[0]].Generation()}}})
 		case "complete/1":
 			res, err = held[args[0]].Complete(ctx, nil, "")
 		case "park/1":

@@ -29,7 +29,7 @@ func Reference(root *cobra.Command) string {
 		"The examples assume a new `raftboard dev`.\n\n| To do this | use |\n|---|---|\n")
 	var commands []*cobra.Command
 	for _, s := range sections(root) {
-		fmt.Fprintf(r, "| %s | %s |\n", s.title, links(s.commands))
+		fmt.Fprintf(&r.Builder, "| %s | %s |\n", s.title, links(s.commands))
 		for _, c := range s.commands {
 			commands = append(append(commands, c), cli.Subcommands(c)...)
 		}
@@ -43,7 +43,7 @@ func Reference(root *cobra.Command) string {
 		}
 	}
 	slices.SortFunc(shared, func(a, b flagHelp) int { return strings.Compare(a.usage, b.usage) })
-	fmt.Fprintf(r, "\n%s\n\n## Global flags\nA flag wins over its variable.\n", prose(root.Long))
+	fmt.Fprintf(&r.Builder, "\n%s\n\n## Global flags\nA flag wins over its variable.\n", prose(root.Long))
 	r.flags(describeFlags(root.PersistentFlags()))
 	r.WriteString("\n## Shared flags\nA command's section names those of these flags that it takes.\n")
 	r.flags(shared)
@@ -64,9 +64,9 @@ func (r *reference) command(c *cobra.Command) {
 	if c.Use != c.Name() {
 		text = "`" + strings.TrimSuffix(c.UseLine(), " [flags]") + "`: " + text
 	}
-	fmt.Fprintf(r, "\n%s %s\n%s\n", heading, c.CommandPath(), prose(text))
+	fmt.Fprintf(&r.Builder, "\n%s %s\n%s\n", heading, c.CommandPath(), prose(text))
 	if below := cli.Subcommands(c); len(below) > 0 {
-		fmt.Fprintf(r, "%s\n", fill("Commands: "+links(below)+".", pageWidth))
+		fmt.Fprintf(&r.Builder, "%s\n", fill("Commands: "+links(below)+".", pageWidth))
 	}
 	var own []flagHelp
 	var shared []string
@@ -79,14 +79,14 @@ func (r *reference) command(c *cobra.Command) {
 	}
 	r.flags(own)
 	if len(shared) > 0 {
-		fmt.Fprintf(r, "- [Shared](#shared-flags): %s\n", strings.Join(shared, ", "))
+		fmt.Fprintf(&r.Builder, "- [Shared](#shared-flags): %s\n", strings.Join(shared, ", "))
 	}
-	fmt.Fprintf(r, "```sh\n%s\n```\n", c.Example)
+	fmt.Fprintf(&r.Builder, "```sh\n%s\n```\n", c.Example)
 }
 
 func (r *reference) flags(flags []flagHelp) {
 	for _, f := range flags {
-		fmt.Fprintf(r, "- %s\n", indent(fill(markdown("`"+f.usage+"`: "+f.text), pageWidth-2), "  ")[2:])
+		fmt.Fprintf(&r.Builder, "- %s\n", indent(fill(markdown("`"+f.usage+"`: "+f.text), pageWidth-2), "  ")[2:])
 	}
 }
 

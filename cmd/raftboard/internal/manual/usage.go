@@ -22,7 +22,7 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 		return cmd.UseLine() + "   (--help says more)"
 	}
 	if !cmd.HasParent() && (slices.Contains(args, "namespace") || slices.Contains(args, "namespaces")) {
-		return "to add a namespace: raftboard board settings 'NAME/**:mode=shared'"
+		return "raftboard board settings --help shows how to add a namespace"
 	}
 	for distance := 1; distance <= 2; distance++ { // the nearest first
 		cmd.SuggestionsMinimumDistance = distance
