@@ -21,7 +21,7 @@ import (
 
 func (a *app) boardSnapshotCommand() *cobra.Command {
 	var to string
-	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Save one board as JSON Lines (operators only)",
+	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Save one board as JSON Lines (roles operator and backup)",
 		Long: `The file has history, leases, loops and events, and ends with a checksum. It holds every
 acknowledged write, so it needs a majority of nodes; --consistency stale takes what one node has. An
 existing file is never replaced.`,

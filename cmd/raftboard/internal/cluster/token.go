@@ -73,7 +73,7 @@ func (a *app) createToken(ctx context.Context, cred *boardpb.Credential, ttl tim
 }
 
 func (a *app) tokenListCommand() *cobra.Command {
-	return cli.Leaf(cli.Verb{Use: "list", Short: "List the credentials, and who created or revoked them (operators only)",
+	return cli.Leaf(cli.Verb{Use: "list", Short: "List the credentials, and who created or revoked them (roles operator and backup)",
 		Example: `raftboard token list`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
