@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -48,10 +49,15 @@ func (x tampered) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft
 
 func tamper(e *raft.Log, instead string) *raft.Log {
 	var b boardpb.Batch
-	if e.Type != raft.LogCommand || proto.Unmarshal(e.Data, &b) != nil || len(b.Commands) == 0 || b.Commands[0].GetBoardCreate() == nil {
+	if e.Type != raft.LogCommand || proto.Unmarshal(e.Data, &b) != nil {
 		return e
 	}
-	b.Commands[0].GetBoardCreate().Name = instead
+	// The leader's own housekeeping may come first in the batch.
+	i := slices.IndexFunc(b.Commands, func(c *boardpb.Command) bool { return c.GetBoardCreate() != nil })
+	if i < 0 {
+		return e
+	}
+	b.Commands[i].GetBoardCreate().Name = instead
 	data, err := proto.Marshal(&b)
 	if err != nil {
 		return e
