@@ -70,7 +70,12 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	case len(over) > 0 && ownKey: // a retry gets the first answer, however old it is
 		offer.leases = l.adopt(work, cmd, offer)
 		for _, i := range over {
-			offer.leases[i].lose(boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, false)
+			lease := offer.leases[i]
+			lease.lose(boardpb.EndedBy_ENDED_BY_UNSPECIFIED, 0, false)
+			// The lease's own timer may have come first. The caller must not see it before that has finished.
+			if <-lease.ctx.Done(); errors.Is(context.Cause(lease.ctx), ErrLost) {
+				<-lease.lost
+			}
 		}
 		return offer, nil
 	case len(over) > 0:
