@@ -14,9 +14,15 @@ func (w writes) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Resu
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 }
 
-// Queue counts the items of a pattern by status, and tells how many of them are stuck behind a
-// parked item.
+// Queue counts the items of a pattern by status. It also tells how many of them are stuck, and which
+// rules apply to them.
 func (b *Board) Queue(ctx context.Context, pattern string, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Queue{Queue: &wirepb.QueueQuery{Pattern: pattern}}})
-	return resp.GetQueue(), at, err
+	queue := resp.GetQueue()
+	if counts := queue.GetCounts(); counts.GetCancelled() > 0 { // the node shows them as parked to older clients
+		if counts.Parked -= counts.Cancelled; counts.Parked+queue.Stuck == 0 {
+			queue.Parked = nil
+		}
+	}
+	return queue, at, err
 }

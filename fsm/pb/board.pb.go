@@ -268,7 +268,7 @@ const (
 	LeaseState_LEASE_STATE_UNSPECIFIED LeaseState = 0
 	LeaseState_LEASE_STATE_FREE        LeaseState = 1
 	LeaseState_LEASE_STATE_HELD        LeaseState = 2
-	LeaseState_LEASE_STATE_PARKED      LeaseState = 3
+	LeaseState_LEASE_STATE_PARKED      LeaseState = 3 // also that of a cancelled item, so that older clients neither wait for it nor take it for done
 	LeaseState_LEASE_STATE_DONE        LeaseState = 4
 )
 
@@ -332,6 +332,8 @@ const (
 	EndedBy_ENDED_BY_FORKED      EndedBy = 9  // held in the board that this one was forked from
 	EndedBy_ENDED_BY_RESTORED    EndedBy = 10 // held when the board was saved that this one was restored from
 	EndedBy_ENDED_BY_EXECUTION   EndedBy = 11 // another execution began, with fresh phases
+	EndedBy_ENDED_BY_CANCELLED   EndedBy = 12 // feature level 3
+	EndedBy_ENDED_BY_TIME_LIMIT  EndedBy = 13 // feature level 3
 )
 
 // Enum value maps for EndedBy.
@@ -349,6 +351,8 @@ var (
 		9:  "ENDED_BY_FORKED",
 		10: "ENDED_BY_RESTORED",
 		11: "ENDED_BY_EXECUTION",
+		12: "ENDED_BY_CANCELLED",
+		13: "ENDED_BY_TIME_LIMIT",
 	}
 	EndedBy_value = map[string]int32{
 		"ENDED_BY_UNSPECIFIED": 0,
@@ -363,6 +367,8 @@ var (
 		"ENDED_BY_FORKED":      9,
 		"ENDED_BY_RESTORED":    10,
 		"ENDED_BY_EXECUTION":   11,
+		"ENDED_BY_CANCELLED":   12,
+		"ENDED_BY_TIME_LIMIT":  13,
 	}
 )
 
@@ -400,10 +406,11 @@ const (
 	ItemStatus_ITEM_STATUS_UNSPECIFIED ItemStatus = 0 // nothing is posted under the key, and nobody holds it
 	ItemStatus_ITEM_STATUS_READY       ItemStatus = 1
 	ItemStatus_ITEM_STATUS_DELAYED     ItemStatus = 2
-	ItemStatus_ITEM_STATUS_BLOCKED     ItemStatus = 3 // it needs items that are not done
+	ItemStatus_ITEM_STATUS_BLOCKED     ItemStatus = 3 // it needs items that are not done, or comes after items that have not ended
 	ItemStatus_ITEM_STATUS_HELD        ItemStatus = 4
 	ItemStatus_ITEM_STATUS_PARKED      ItemStatus = 5
 	ItemStatus_ITEM_STATUS_DONE        ItemStatus = 6
+	ItemStatus_ITEM_STATUS_CANCELLED   ItemStatus = 7
 )
 
 // Enum value maps for ItemStatus.
@@ -416,6 +423,7 @@ var (
 		4: "ITEM_STATUS_HELD",
 		5: "ITEM_STATUS_PARKED",
 		6: "ITEM_STATUS_DONE",
+		7: "ITEM_STATUS_CANCELLED",
 	}
 	ItemStatus_value = map[string]int32{
 		"ITEM_STATUS_UNSPECIFIED": 0,
@@ -425,6 +433,7 @@ var (
 		"ITEM_STATUS_HELD":        4,
 		"ITEM_STATUS_PARKED":      5,
 		"ITEM_STATUS_DONE":        6,
+		"ITEM_STATUS_CANCELLED":   7,
 	}
 )
 
@@ -555,6 +564,9 @@ const (
 	Kind_KIND_MEMBER_START        Kind = 46
 	Kind_KIND_MEMBER_END          Kind = 47
 	Kind_KIND_ARCHIVE             Kind = 48 // messages were archived; key: their digest, reason: the desk
+	Kind_KIND_CANCEL              Kind = 49 // holder and to: who held the item
+	Kind_KIND_EDIT                Kind = 50 // reason: the fields that changed, and why; to: the new assignee
+	Kind_KIND_QUEUE_SET           Kind = 51 // key: the pattern; reason: what changed, and why
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64
 	Kind_KIND_REFUSED        Kind = 65
@@ -612,6 +624,9 @@ var (
 		46: "KIND_MEMBER_START",
 		47: "KIND_MEMBER_END",
 		48: "KIND_ARCHIVE",
+		49: "KIND_CANCEL",
+		50: "KIND_EDIT",
+		51: "KIND_QUEUE_SET",
 		64: "KIND_CONFLICT",
 		65: "KIND_REFUSED",
 		66: "KIND_FENCE_REJECTED",
@@ -665,6 +680,9 @@ var (
 		"KIND_MEMBER_START":        46,
 		"KIND_MEMBER_END":          47,
 		"KIND_ARCHIVE":             48,
+		"KIND_CANCEL":              49,
+		"KIND_EDIT":                50,
+		"KIND_QUEUE_SET":           51,
 		"KIND_CONFLICT":            64,
 		"KIND_REFUSED":             65,
 		"KIND_FENCE_REJECTED":      66,
@@ -1647,6 +1665,10 @@ type Command struct {
 	//	*Command_FileWait
 	//	*Command_MemberStart
 	//	*Command_MemberEnd
+	//	*Command_CancelItems
+	//	*Command_RetryItems
+	//	*Command_EditItems
+	//	*Command_QueueSet
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2371,6 +2393,42 @@ func (x *Command) GetMemberEnd() *MemberEnd {
 	return nil
 }
 
+func (x *Command) GetCancelItems() *CancelItems {
+	if x != nil {
+		if x, ok := x.Op.(*Command_CancelItems); ok {
+			return x.CancelItems
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRetryItems() *RetryItems {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RetryItems); ok {
+			return x.RetryItems
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetEditItems() *EditItems {
+	if x != nil {
+		if x, ok := x.Op.(*Command_EditItems); ok {
+			return x.EditItems
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetQueueSet() *QueueSet {
+	if x != nil {
+		if x, ok := x.Op.(*Command_QueueSet); ok {
+			return x.QueueSet
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -2654,6 +2712,23 @@ type Command_MemberEnd struct {
 	MemberEnd *MemberEnd `protobuf:"bytes,161,opt,name=member_end,json=memberEnd,proto3,oneof"`
 }
 
+type Command_CancelItems struct {
+	// steering
+	CancelItems *CancelItems `protobuf:"bytes,170,opt,name=cancel_items,json=cancelItems,proto3,oneof"`
+}
+
+type Command_RetryItems struct {
+	RetryItems *RetryItems `protobuf:"bytes,171,opt,name=retry_items,json=retryItems,proto3,oneof"`
+}
+
+type Command_EditItems struct {
+	EditItems *EditItems `protobuf:"bytes,172,opt,name=edit_items,json=editItems,proto3,oneof"`
+}
+
+type Command_QueueSet struct {
+	QueueSet *QueueSet `protobuf:"bytes,173,opt,name=queue_set,json=queueSet,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -2789,6 +2864,14 @@ func (*Command_FileWait) isCommand_Op() {}
 func (*Command_MemberStart) isCommand_Op() {}
 
 func (*Command_MemberEnd) isCommand_Op() {}
+
+func (*Command_CancelItems) isCommand_Op() {}
+
+func (*Command_RetryItems) isCommand_Op() {}
+
+func (*Command_EditItems) isCommand_Op() {}
+
+func (*Command_QueueSet) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -5232,6 +5315,7 @@ type Claim struct {
 	WaitMs        int64                  `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                   // how long to wait for the grant: 0 to 600,000; not in a txn
 	ConfirmMs     int64                  `protobuf:"varint,6,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"`          // with wait_ms: the grant ends after this time unless its holder claims the key again (feature level 2)
 	MaxAttempts   uint32                 `protobuf:"varint,7,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`    // park the item if this attempt is at least the n-th and ends unfinished; 0: no limit (feature level 3)
+	TimeLimitMs   int64                  `protobuf:"varint,8,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`  // the attempt fails this long after the grant, even if its holder renews; 0: no limit (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5315,14 +5399,22 @@ func (x *Claim) GetMaxAttempts() uint32 {
 	return 0
 }
 
+func (x *Claim) GetTimeLimitMs() int64 {
+	if x != nil {
+		return x.TimeLimitMs
+	}
+	return 0
+}
+
 type ClaimNext struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	DurationMs    *int64                 `protobuf:"varint,2,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"`
-	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`                                // continue behind this queue position
-	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                // how long to wait for an item: 0 to 600,000
-	ConfirmMs     int64                  `protobuf:"varint,5,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"`       // as in Claim
-	MaxAttempts   uint32                 `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"` // as in Claim
+	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`                                  // continue behind this queue position
+	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                  // how long to wait for an item: 0 to 600,000
+	ConfirmMs     int64                  `protobuf:"varint,5,opt,name=confirm_ms,json=confirmMs,proto3" json:"confirm_ms,omitempty"`         // as in Claim
+	MaxAttempts   uint32                 `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`   // as in Claim
+	TimeLimitMs   int64                  `protobuf:"varint,7,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"` // as in Claim
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5395,6 +5487,13 @@ func (x *ClaimNext) GetConfirmMs() int64 {
 func (x *ClaimNext) GetMaxAttempts() uint32 {
 	if x != nil {
 		return x.MaxAttempts
+	}
+	return 0
+}
+
+func (x *ClaimNext) GetTimeLimitMs() int64 {
+	if x != nil {
+		return x.TimeLimitMs
 	}
 	return 0
 }
@@ -5517,7 +5616,8 @@ type Release struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Refund        bool                   `protobuf:"varint,3,opt,name=refund,proto3" json:"refund,omitempty"` // this grant does not count as an attempt (feature level 2)
+	Refund        bool                   `protobuf:"varint,3,opt,name=refund,proto3" json:"refund,omitempty"`                                   // this grant does not count as an attempt (feature level 2)
+	RetryAfterMs  int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"` // the item is delayed for so long, and the grant does not count either (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5571,6 +5671,13 @@ func (x *Release) GetRefund() bool {
 		return x.Refund
 	}
 	return false
+}
+
+func (x *Release) GetRetryAfterMs() int64 {
+	if x != nil {
+		return x.RetryAfterMs
+	}
+	return 0
 }
 
 type Complete struct {
@@ -5989,8 +6096,12 @@ type Item struct {
 	Source             string                 `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`
 	Summary            string                 `protobuf:"bytes,8,opt,name=summary,proto3" json:"summary,omitempty"`
 	Cites              []string               `protobuf:"bytes,9,rep,name=cites,proto3" json:"cites,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	Assignee           string                 `protobuf:"bytes,10,opt,name=assignee,proto3" json:"assignee,omitempty"` // only this principal can claim it (feature level 3)
+	// It is ready once these have ended: done, parked or cancelled. Each is the key of an item, or a pattern, which
+	// also covers items that are posted later. At most 1,024, of which 16 may be patterns (feature level 3).
+	After         []string `protobuf:"bytes,11,rep,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Item) Reset() {
@@ -6082,6 +6193,20 @@ func (x *Item) GetSummary() string {
 func (x *Item) GetCites() []string {
 	if x != nil {
 		return x.Cites
+	}
+	return nil
+}
+
+func (x *Item) GetAssignee() string {
+	if x != nil {
+		return x.Assignee
+	}
+	return ""
+}
+
+func (x *Item) GetAfter() []string {
+	if x != nil {
+		return x.After
 	}
 	return nil
 }
@@ -6184,6 +6309,7 @@ type Purge struct {
 	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
 	DryRun        bool                   `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                // only count
 	KeepResults   bool                   `protobuf:"varint,6,opt,name=keep_results,json=keepResults,proto3" json:"keep_results,omitempty"` // leave results and partial work that have keys of their own
+	Cancelled     bool                   `protobuf:"varint,7,opt,name=cancelled,proto3" json:"cancelled,omitempty"`                        // with the state parked: cancelled items instead of parked ones (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6260,6 +6386,739 @@ func (x *Purge) GetKeepResults() bool {
 	return false
 }
 
+func (x *Purge) GetCancelled() bool {
+	if x != nil {
+		return x.Cancelled
+	}
+	return false
+}
+
+// Selection names the items of CancelItems, RetryItems and EditItems. Each of these commands takes one bounded step
+// and answers with a tally. If the answer also has a key, the next step gives that key as from.
+type Selection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern passes over the items that it cannot change. A pattern without a star is a key, and is refused instead.
+	Pattern       string       `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Keys          []string     `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`                                                    // instead of a pattern: at most 1,024, ascending; they are passed over as a pattern's are
+	Statuses      []ItemStatus `protobuf:"varint,3,rep,packed,name=statuses,proto3,enum=raftboard.board.v1.ItemStatus" json:"statuses,omitempty"` // none: the default of the command
+	From          string       `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	UpToRev       uint64       `protobuf:"varint,5,opt,name=up_to_rev,json=upToRev,proto3" json:"up_to_rev,omitempty"` // leave out items that changed after this rev; the next step gives the answer's version here
+	DryRun        bool         `protobuf:"varint,6,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`      // only count
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Selection) Reset() {
+	*x = Selection{}
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Selection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Selection) ProtoMessage() {}
+
+func (x *Selection) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Selection.ProtoReflect.Descriptor instead.
+func (*Selection) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *Selection) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *Selection) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *Selection) GetStatuses() []ItemStatus {
+	if x != nil {
+		return x.Statuses
+	}
+	return nil
+}
+
+func (x *Selection) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Selection) GetUpToRev() uint64 {
+	if x != nil {
+		return x.UpToRev
+	}
+	return 0
+}
+
+func (x *Selection) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+// CancelItems withdraws items that are not done. It ends the lease of a holder in the same commit.
+type CancelItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Dependents    bool                   `protobuf:"varint,3,opt,name=dependents,proto3" json:"dependents,omitempty"` // also the items that need them, directly or through others
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelItems) Reset() {
+	*x = CancelItems{}
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelItems) ProtoMessage() {}
+
+func (x *CancelItems) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelItems.ProtoReflect.Descriptor instead.
+func (*CancelItems) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *CancelItems) GetItems() *Selection {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *CancelItems) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *CancelItems) GetDependents() bool {
+	if x != nil {
+		return x.Dependents
+	}
+	return false
+}
+
+// RetryItems puts parked, cancelled or done items back into the queue, prerequisites first, or ends delays.
+// By default it takes the parked ones.
+type RetryItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"` // for the next claimant
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryItems) Reset() {
+	*x = RetryItems{}
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryItems) ProtoMessage() {}
+
+func (x *RetryItems) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryItems.ProtoReflect.Descriptor instead.
+func (*RetryItems) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *RetryItems) GetItems() *Selection {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *RetryItems) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+// EditItems changes items that nobody holds. A field that is absent stays as it is. By default a pattern takes
+// the ready, delayed, blocked and parked items.
+type EditItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         *Selection             `protobuf:"bytes,1,opt,name=items,proto3" json:"items,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Priority      *uint32                `protobuf:"varint,3,opt,name=priority,proto3,oneof" json:"priority,omitempty"`
+	DelayMs       *int64                 `protobuf:"varint,4,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"` // from now; 0 ends a delay
+	Needs         *KeyList               `protobuf:"bytes,5,opt,name=needs,proto3" json:"needs,omitempty"`                           // replaces the list
+	After         *KeyList               `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`                           // replaces the list
+	Assignee      *string                `protobuf:"bytes,7,opt,name=assignee,proto3,oneof" json:"assignee,omitempty"`               // "": anybody
+	Value         []byte                 `protobuf:"bytes,8,opt,name=value,proto3,oneof" json:"value,omitempty"`                     // the new input
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EditItems) Reset() {
+	*x = EditItems{}
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EditItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EditItems) ProtoMessage() {}
+
+func (x *EditItems) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EditItems.ProtoReflect.Descriptor instead.
+func (*EditItems) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *EditItems) GetItems() *Selection {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *EditItems) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *EditItems) GetPriority() uint32 {
+	if x != nil && x.Priority != nil {
+		return *x.Priority
+	}
+	return 0
+}
+
+func (x *EditItems) GetDelayMs() int64 {
+	if x != nil && x.DelayMs != nil {
+		return *x.DelayMs
+	}
+	return 0
+}
+
+func (x *EditItems) GetNeeds() *KeyList {
+	if x != nil {
+		return x.Needs
+	}
+	return nil
+}
+
+func (x *EditItems) GetAfter() *KeyList {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *EditItems) GetAssignee() string {
+	if x != nil && x.Assignee != nil {
+		return *x.Assignee
+	}
+	return ""
+}
+
+func (x *EditItems) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+type KeyList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keys          []string               `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyList) Reset() {
+	*x = KeyList{}
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyList) ProtoMessage() {}
+
+func (x *KeyList) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyList.ProtoReflect.Descriptor instead.
+func (*KeyList) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *KeyList) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// QueueSet changes the rule of a pattern. A field that is absent stays as it is, and a rule that says nothing is
+// removed. The tally of the answer counts one change, or none if the rule was like that already.
+type QueueSet struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Paused        *bool                  `protobuf:"varint,2,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
+	MaxRunning    *uint32                `protobuf:"varint,3,opt,name=max_running,json=maxRunning,proto3,oneof" json:"max_running,omitempty"` // 0: no limit
+	Rate          *Rate                  `protobuf:"bytes,4,opt,name=rate,proto3" json:"rate,omitempty"`                                      // with the count 0: no limit
+	Open          *bool                  `protobuf:"varint,5,opt,name=open,proto3,oneof" json:"open,omitempty"`
+	Reason        string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueSet) Reset() {
+	*x = QueueSet{}
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueSet) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueSet) ProtoMessage() {}
+
+func (x *QueueSet) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
+func (*QueueSet) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *QueueSet) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *QueueSet) GetPaused() bool {
+	if x != nil && x.Paused != nil {
+		return *x.Paused
+	}
+	return false
+}
+
+func (x *QueueSet) GetMaxRunning() uint32 {
+	if x != nil && x.MaxRunning != nil {
+		return *x.MaxRunning
+	}
+	return 0
+}
+
+func (x *QueueSet) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *QueueSet) GetOpen() bool {
+	if x != nil && x.Open != nil {
+		return *x.Open
+	}
+	return false
+}
+
+func (x *QueueSet) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+// Rate allows count grants within any per_ms of board time.
+type Rate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	PerMs         int64                  `protobuf:"varint,2,opt,name=per_ms,json=perMs,proto3" json:"per_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rate) Reset() {
+	*x = Rate{}
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rate) ProtoMessage() {}
+
+func (x *Rate) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rate.ProtoReflect.Descriptor instead.
+func (*Rate) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *Rate) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Rate) GetPerMs() int64 {
+	if x != nil {
+		return x.PerMs
+	}
+	return 0
+}
+
+// QueueRule governs the grants of all keys that its pattern matches. A grant must satisfy every rule of its key.
+type QueueRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Paused        bool                   `protobuf:"varint,2,opt,name=paused,proto3" json:"paused,omitempty"`                           // nothing is granted
+	MaxRunning    uint32                 `protobuf:"varint,3,opt,name=max_running,json=maxRunning,proto3" json:"max_running,omitempty"` // leases at a time; 0: no limit
+	Rate          *Rate                  `protobuf:"bytes,4,opt,name=rate,proto3" json:"rate,omitempty"`
+	Open          bool                   `protobuf:"varint,5,opt,name=open,proto3" json:"open,omitempty"`           // more items are coming
+	Finishing     bool                   `protobuf:"varint,6,opt,name=finishing,proto3" json:"finishing,omitempty"` // it was open; waiting claims are woken once its last item has ended
+	Author        string                 `protobuf:"bytes,7,opt,name=author,proto3" json:"author,omitempty"`        // of the last change
+	Reason        string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`        // stored by another: show it fenced
+	WallMs        int64                  `protobuf:"varint,9,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Grants        []*Grants              `protobuf:"bytes,10,rep,name=grants,proto3" json:"grants,omitempty"` // those that count against the rate, oldest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueRule) Reset() {
+	*x = QueueRule{}
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueRule) ProtoMessage() {}
+
+func (x *QueueRule) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueRule.ProtoReflect.Descriptor instead.
+func (*QueueRule) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *QueueRule) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *QueueRule) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+func (x *QueueRule) GetMaxRunning() uint32 {
+	if x != nil {
+		return x.MaxRunning
+	}
+	return 0
+}
+
+func (x *QueueRule) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *QueueRule) GetOpen() bool {
+	if x != nil {
+		return x.Open
+	}
+	return false
+}
+
+func (x *QueueRule) GetFinishing() bool {
+	if x != nil {
+		return x.Finishing
+	}
+	return false
+}
+
+func (x *QueueRule) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *QueueRule) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *QueueRule) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
+	}
+	return 0
+}
+
+func (x *QueueRule) GetGrants() []*Grants {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+// Grants are some that were made close together. All count as made at the time of the last one.
+type Grants struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TMs           int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
+	Count         uint32                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Grants) Reset() {
+	*x = Grants{}
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Grants) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Grants) ProtoMessage() {}
+
+func (x *Grants) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Grants.ProtoReflect.Descriptor instead.
+func (*Grants) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *Grants) GetTMs() int64 {
+	if x != nil {
+		return x.TMs
+	}
+	return 0
+}
+
+func (x *Grants) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+// Retried tells the next claimants why an item came back.
+type Retried struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                            // stored by another: show it fenced
+	ResultRef     string                 `protobuf:"bytes,3,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the result that was sent back, as key@version
+	Worker        string                 `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`                        // who had completed the item
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Retried) Reset() {
+	*x = Retried{}
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Retried) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Retried) ProtoMessage() {}
+
+func (x *Retried) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Retried.ProtoReflect.Descriptor instead.
+func (*Retried) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *Retried) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Retried) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Retried) GetResultRef() string {
+	if x != nil {
+		return x.ResultRef
+	}
+	return ""
+}
+
+func (x *Retried) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
 // PhaseDefine makes phases, or changes name and expected keys of those that have data.
 type PhaseDefine struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6270,7 +7129,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6282,7 +7141,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6295,7 +7154,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -6318,7 +7177,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6330,7 +7189,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6343,7 +7202,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -6391,7 +7250,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6403,7 +7262,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6416,7 +7275,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -6443,7 +7302,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6455,7 +7314,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6468,7 +7327,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -6495,7 +7354,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6507,7 +7366,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6520,7 +7379,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -6548,7 +7407,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6560,7 +7419,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6573,7 +7432,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -6607,7 +7466,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +7478,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +7491,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -6668,7 +7527,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6680,7 +7539,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6693,7 +7552,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -6771,7 +7630,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6783,7 +7642,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6796,7 +7655,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -6836,7 +7695,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6848,7 +7707,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6861,7 +7720,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -6885,7 +7744,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6897,7 +7756,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6910,7 +7769,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -6968,7 +7827,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6980,7 +7839,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6993,7 +7852,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -7054,7 +7913,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7066,7 +7925,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7079,7 +7938,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Phase) GetId() string {
@@ -7241,7 +8100,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7253,7 +8112,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7266,7 +8125,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -7368,7 +8227,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7380,7 +8239,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7393,7 +8252,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -7556,7 +8415,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7568,7 +8427,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7581,7 +8440,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -7689,7 +8548,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7701,7 +8560,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7714,7 +8573,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -7838,7 +8697,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7850,7 +8709,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7863,7 +8722,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Entry) GetKey() string {
@@ -8024,7 +8883,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8036,7 +8895,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8049,7 +8908,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -8127,7 +8986,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8139,7 +8998,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8152,7 +9011,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Readers) GetRef() string {
@@ -8192,7 +9051,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8204,7 +9063,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8217,7 +9076,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -8288,7 +9147,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8300,7 +9159,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8313,7 +9172,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -8350,7 +9209,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8362,7 +9221,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8375,7 +9234,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Mark) GetRef() string {
@@ -8424,7 +9283,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8436,7 +9295,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8449,7 +9308,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Previous) GetOwner() string {
@@ -8555,15 +9414,24 @@ type Lease struct {
 	PartialOmitted     uint32   `protobuf:"varint,34,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"`             // older keys that partial_refs leaves out
 	DelayMs            int64    `protobuf:"varint,35,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`                                  // the delay that it was posted with, for a restore
 	// Feature level 3.
-	MaxAttempts     uint32 `protobuf:"varint,36,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`             // the limit that the current holder claimed it with
-	EarlierAttempts uint32 `protobuf:"varint,37,opt,name=earlier_attempts,json=earlierAttempts,proto3" json:"earlier_attempts,omitempty"` // those of attempts that were made before the item was last reopened
+	MaxAttempts     uint32   `protobuf:"varint,36,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`             // the limit that the current holder claimed it with
+	EarlierAttempts uint32   `protobuf:"varint,37,opt,name=earlier_attempts,json=earlierAttempts,proto3" json:"earlier_attempts,omitempty"` // those of attempts that were made before the item was last reopened
+	Cancelled       bool     `protobuf:"varint,38,opt,name=cancelled,proto3" json:"cancelled,omitempty"`                                    // its state is parked, and its reason says who cancelled it
+	Assignee        string   `protobuf:"bytes,39,opt,name=assignee,proto3" json:"assignee,omitempty"`                                       // only this principal can claim it
+	After           []string `protobuf:"bytes,40,rep,name=after,proto3" json:"after,omitempty"`                                             // keys and patterns of the items that must have ended first
+	Awaiting        bool     `protobuf:"varint,41,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                      // it is free, and some of those have not ended
+	Unmatched       uint32   `protobuf:"varint,42,opt,name=unmatched,proto3" json:"unmatched,omitempty"`                                    // one bit for each pattern in after: no item has matched it yet
+	NeedsPos        uint64   `protobuf:"varint,43,opt,name=needs_pos,json=needsPos,proto3" json:"needs_pos,omitempty"`                      // if needs was edited: the place in the order of posting at which that happened
+	TimeLimitMs     int64    `protobuf:"varint,44,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`           // of the current attempt, from acquired_t_ms on
+	Retried         *Retried `protobuf:"bytes,45,opt,name=retried,proto3" json:"retried,omitempty"`                                         // until it is done
+	Poster          string   `protobuf:"bytes,46,opt,name=poster,proto3" json:"poster,omitempty"`                                           // who posted it, once somebody else has replaced its input
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8575,7 +9443,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8588,7 +9456,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Lease) GetKey() string {
@@ -8850,6 +9718,69 @@ func (x *Lease) GetEarlierAttempts() uint32 {
 	return 0
 }
 
+func (x *Lease) GetCancelled() bool {
+	if x != nil {
+		return x.Cancelled
+	}
+	return false
+}
+
+func (x *Lease) GetAssignee() string {
+	if x != nil {
+		return x.Assignee
+	}
+	return ""
+}
+
+func (x *Lease) GetAfter() []string {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *Lease) GetAwaiting() bool {
+	if x != nil {
+		return x.Awaiting
+	}
+	return false
+}
+
+func (x *Lease) GetUnmatched() uint32 {
+	if x != nil {
+		return x.Unmatched
+	}
+	return 0
+}
+
+func (x *Lease) GetNeedsPos() uint64 {
+	if x != nil {
+		return x.NeedsPos
+	}
+	return 0
+}
+
+func (x *Lease) GetTimeLimitMs() int64 {
+	if x != nil {
+		return x.TimeLimitMs
+	}
+	return 0
+}
+
+func (x *Lease) GetRetried() *Retried {
+	if x != nil {
+		return x.Retried
+	}
+	return nil
+}
+
+func (x *Lease) GetPoster() string {
+	if x != nil {
+		return x.Poster
+	}
+	return ""
+}
+
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8866,7 +9797,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8878,7 +9809,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8891,7 +9822,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Ended) GetKey() string {
@@ -8970,7 +9901,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8982,7 +9913,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8995,7 +9926,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Loop) GetId() string {
@@ -9154,7 +10085,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9166,7 +10097,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9179,7 +10110,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -9306,7 +10237,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9318,7 +10249,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9331,7 +10262,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Kept) GetId() string {
@@ -9488,7 +10419,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9500,7 +10431,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9513,7 +10444,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -9715,7 +10646,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9727,7 +10658,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9740,7 +10671,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Node) GetId() string {
@@ -9819,7 +10750,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9831,7 +10762,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9844,7 +10775,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -9904,7 +10835,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9916,7 +10847,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9929,7 +10860,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -10049,7 +10980,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10061,7 +10992,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10074,7 +11005,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -10214,7 +11145,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10226,7 +11157,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10239,7 +11170,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Usage) GetPattern() string {
@@ -10309,7 +11240,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10321,7 +11252,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10334,7 +11265,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -10364,7 +11295,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10376,7 +11307,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10389,7 +11320,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -10431,13 +11362,15 @@ type NamespaceCounts struct {
 	Done          uint64                 `protobuf:"varint,6,opt,name=done,proto3" json:"done,omitempty"`
 	Ready         uint64                 `protobuf:"varint,7,opt,name=ready,proto3" json:"ready,omitempty"`     // in the queue
 	Blocked       uint64                 `protobuf:"varint,8,opt,name=blocked,proto3" json:"blocked,omitempty"` // waiting for items that they need
+	Cancelled     uint64                 `protobuf:"varint,9,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	Assigned      uint64                 `protobuf:"varint,10,opt,name=assigned,proto3" json:"assigned,omitempty"` // those of the ready, delayed, blocked and held items that have an assignee
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10449,7 +11382,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10462,7 +11395,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -10521,6 +11454,20 @@ func (x *NamespaceCounts) GetBlocked() uint64 {
 	return 0
 }
 
+func (x *NamespaceCounts) GetCancelled() uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *NamespaceCounts) GetAssigned() uint64 {
+	if x != nil {
+		return x.Assigned
+	}
+	return 0
+}
+
 // Result is what applying a command answers: an outcome, or a refusal with a code.
 type Result struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -10571,19 +11518,23 @@ type Result struct {
 	Proposed       Proposed               `protobuf:"varint,68,opt,name=proposed,proto3,enum=raftboard.board.v1.Proposed" json:"proposed,omitempty"` // with unavailable
 	TMs            int64                  `protobuf:"varint,69,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`                                 // board time this answer was made at
 	WallMs         int64                  `protobuf:"varint,70,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	InTheWay       []string               `protobuf:"bytes,71,rep,name=in_the_way,json=inTheWay,proto3" json:"in_the_way,omitempty"`               // claim of several keys: all that could not be granted
-	DuplicateOf    string                 `protobuf:"bytes,75,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`        // append: the item that is there already, key@version; nothing was added
-	Merged         bool                   `protobuf:"varint,80,opt,name=merged,proto3" json:"merged,omitempty"`                                    // phase.write: others had written other keys since version_read
-	Theirs         []string               `protobuf:"bytes,81,rep,name=theirs,proto3" json:"theirs,omitempty"`                                     // keys that others changed since version_read; at most 64
-	Overlap        []string               `protobuf:"bytes,82,rep,name=overlap,proto3" json:"overlap,omitempty"`                                   // those that the patch changes too; at most 64
-	Missing        []string               `protobuf:"bytes,83,rep,name=missing,proto3" json:"missing,omitempty"`                                   // dependencies, or expected keys, that are not there yet; at most 64
-	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                       // enqueue, purge, archive_messages
-	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                       // claim: the items that this one needed, with their results; left out with the value if too large
-	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"` // claim: the version with the item's input, if a later one has replaced it
-	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`              // a refused generation: how and when it ended
-	Status         ItemStatus             `protobuf:"varint,94,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"` // and what became of the item
-	Attempt        uint32                 `protobuf:"varint,95,opt,name=attempt,proto3" json:"attempt,omitempty"`                                  // claim: the number of this attempt since the item was posted or reopened (feature level 3)
-	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`         // the board remembers many keys: send ForgetLanes when this lane is no longer used
+	InTheWay       []string               `protobuf:"bytes,71,rep,name=in_the_way,json=inTheWay,proto3" json:"in_the_way,omitempty"`                   // claim of several keys: all that could not be granted
+	DuplicateOf    string                 `protobuf:"bytes,75,opt,name=duplicate_of,json=duplicateOf,proto3" json:"duplicate_of,omitempty"`            // append: the item that is there already, key@version; nothing was added
+	Merged         bool                   `protobuf:"varint,80,opt,name=merged,proto3" json:"merged,omitempty"`                                        // phase.write: others had written other keys since version_read
+	Theirs         []string               `protobuf:"bytes,81,rep,name=theirs,proto3" json:"theirs,omitempty"`                                         // keys that others changed since version_read; at most 64
+	Overlap        []string               `protobuf:"bytes,82,rep,name=overlap,proto3" json:"overlap,omitempty"`                                       // those that the patch changes too; at most 64
+	Missing        []string               `protobuf:"bytes,83,rep,name=missing,proto3" json:"missing,omitempty"`                                       // dependencies, or expected keys, that are not there yet; at most 64
+	Tally          *Tally                 `protobuf:"bytes,90,opt,name=tally,proto3" json:"tally,omitempty"`                                           // enqueue, purge, archive_messages
+	Needs          []*Need                `protobuf:"bytes,91,rep,name=needs,proto3" json:"needs,omitempty"`                                           // claim: the items that this one needed, with their results; left out with the value if too large
+	PostedVersion  uint64                 `protobuf:"varint,92,opt,name=posted_version,json=postedVersion,proto3" json:"posted_version,omitempty"`     // claim: the version with the item's input, if a later one has replaced it
+	YourLease      *Ended                 `protobuf:"bytes,93,opt,name=your_lease,json=yourLease,proto3" json:"your_lease,omitempty"`                  // a refused generation: how and when it ended
+	Status         ItemStatus             `protobuf:"varint,94,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`     // and what became of the item
+	Attempt        uint32                 `protobuf:"varint,95,opt,name=attempt,proto3" json:"attempt,omitempty"`                                      // claim: the number of this attempt since the item was posted or reopened (feature level 3)
+	Retried        *Retried               `protobuf:"bytes,96,opt,name=retried,proto3" json:"retried,omitempty"`                                       // claim: the item was sent back
+	TimeLimitInMs  int64                  `protobuf:"varint,97,opt,name=time_limit_in_ms,json=timeLimitInMs,proto3" json:"time_limit_in_ms,omitempty"` // claim: the time until the attempt fails; 0: it has no limit
+	Rule           string                 `protobuf:"bytes,98,opt,name=rule,proto3" json:"rule,omitempty"`                                             // the pattern of the rule that keeps a claim back
+	Open           bool                   `protobuf:"varint,99,opt,name=open,proto3" json:"open,omitempty"`                                            // claim_next found nothing, and a rule says that more items are coming
+	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`             // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -10591,7 +11542,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10603,7 +11554,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10616,7 +11567,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -11032,6 +11983,34 @@ func (x *Result) GetAttempt() uint32 {
 	return 0
 }
 
+func (x *Result) GetRetried() *Retried {
+	if x != nil {
+		return x.Retried
+	}
+	return nil
+}
+
+func (x *Result) GetTimeLimitInMs() int64 {
+	if x != nil {
+		return x.TimeLimitInMs
+	}
+	return 0
+}
+
+func (x *Result) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
+func (x *Result) GetOpen() bool {
+	if x != nil {
+		return x.Open
+	}
+	return false
+}
+
 func (x *Result) GetForgetLane() bool {
 	if x != nil {
 		return x.ForgetLane
@@ -11046,7 +12025,7 @@ func (x *Result) GetFile() *FileAnswer {
 	return nil
 }
 
-// Tally counts what an Enqueue or a Purge did.
+// Tally counts what an Enqueue, a Purge or a steering command did.
 type Tally struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Posted         uint64                 `protobuf:"varint,1,opt,name=posted,proto3" json:"posted,omitempty"`
@@ -11056,15 +12035,20 @@ type Tally struct {
 	Purged         uint64                 `protobuf:"varint,5,opt,name=purged,proto3" json:"purged,omitempty"`                                       // items, or archived messages
 	PurgedResults  uint64                 `protobuf:"varint,6,opt,name=purged_results,json=purgedResults,proto3" json:"purged_results,omitempty"`    // keys that held results or partial work
 	PurgedBytes    uint64                 `protobuf:"varint,7,opt,name=purged_bytes,json=purgedBytes,proto3" json:"purged_bytes,omitempty"`
-	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"`     // items and results that stay because unfinished items need them
-	Restored       uint64                 `protobuf:"varint,9,opt,name=restored,proto3" json:"restored,omitempty"` // existing items that had lost their input, and have it again (feature level 3)
+	Needed         uint64                 `protobuf:"varint,8,opt,name=needed,proto3" json:"needed,omitempty"`          // items and results that stay because unfinished items need them
+	Restored       uint64                 `protobuf:"varint,9,opt,name=restored,proto3" json:"restored,omitempty"`      // existing items that had lost their input, and have it again (feature level 3)
+	Changed        uint64                 `protobuf:"varint,10,opt,name=changed,proto3" json:"changed,omitempty"`       // selected items that were cancelled, retried or edited
+	Dependents     uint64                 `protobuf:"varint,11,opt,name=dependents,proto3" json:"dependents,omitempty"` // other items that were cancelled with them
+	Held           uint64                 `protobuf:"varint,12,opt,name=held,proto3" json:"held,omitempty"`             // cancel: leases that it ended; edit: items that stay as they are because they are held
+	Forbidden      uint64                 `protobuf:"varint,13,opt,name=forbidden,proto3" json:"forbidden,omitempty"`   // items that stay as they are because the caller may not change them
+	Skipped        uint64                 `protobuf:"varint,14,opt,name=skipped,proto3" json:"skipped,omitempty"`       // retry: items that have lost their input, or would wait for themselves
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11076,7 +12060,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11089,7 +12073,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -11155,6 +12139,41 @@ func (x *Tally) GetRestored() uint64 {
 	return 0
 }
 
+func (x *Tally) GetChanged() uint64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *Tally) GetDependents() uint64 {
+	if x != nil {
+		return x.Dependents
+	}
+	return 0
+}
+
+func (x *Tally) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *Tally) GetForbidden() uint64 {
+	if x != nil {
+		return x.Forbidden
+	}
+	return 0
+}
+
+func (x *Tally) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
 // Need is an item that a claimed item needed.
 type Need struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11167,7 +12186,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11179,7 +12198,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11192,7 +12211,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Need) GetKey() string {
@@ -11227,7 +12246,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11239,7 +12258,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11252,7 +12271,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -11290,7 +12309,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11302,7 +12321,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11315,7 +12334,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -11392,7 +12411,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11404,7 +12423,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11417,7 +12436,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *BoardHead) GetName() string {
@@ -11646,7 +12665,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11658,7 +12677,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11671,7 +12690,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Execution) GetId() string {
@@ -11736,7 +12755,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11748,7 +12767,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11761,7 +12780,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -11820,7 +12839,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11832,7 +12851,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11845,7 +12864,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -11994,7 +13013,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12006,7 +13025,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12019,7 +13038,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -12061,7 +13080,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12073,7 +13092,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12086,7 +13105,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -12114,7 +13133,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12126,7 +13145,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12139,7 +13158,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -12201,6 +13220,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_ForkSource
 	//	*SnapshotRecord_Spared
 	//	*SnapshotRecord_Removed
+	//	*SnapshotRecord_QueueRule
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -12209,7 +13229,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12221,7 +13241,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12234,7 +13254,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -12548,6 +13568,15 @@ func (x *SnapshotRecord) GetRemoved() *Removed {
 	return nil
 }
 
+func (x *SnapshotRecord) GetQueueRule() *QueueRule {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_QueueRule); ok {
+			return x.QueueRule
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -12691,6 +13720,10 @@ type SnapshotRecord_Removed struct {
 	Removed *Removed `protobuf:"bytes,73,opt,name=removed,proto3,oneof"`
 }
 
+type SnapshotRecord_QueueRule struct {
+	QueueRule *QueueRule `protobuf:"bytes,74,opt,name=queue_rule,json=queueRule,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -12757,6 +13790,8 @@ func (*SnapshotRecord_Spared) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Removed) isSnapshotRecord_Record() {}
 
+func (*SnapshotRecord_QueueRule) isSnapshotRecord_Record() {}
+
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
 type Job struct {
@@ -12771,7 +13806,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12783,7 +13818,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12796,7 +13831,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Job) GetId() uint64 {
@@ -12840,7 +13875,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12852,7 +13887,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12865,7 +13900,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Floor) GetKey() string {
@@ -12900,7 +13935,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12912,7 +13947,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12925,7 +13960,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -12954,7 +13989,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12966,7 +14001,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12979,7 +14014,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -13037,7 +14072,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xba%\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xc4'\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -13136,7 +14171,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tfile_wait\x18\x9f\x01 \x01(\v2\x1c.raftboard.board.v1.FileWaitH\x00R\bfileWait\x12E\n" +
 	"\fmember_start\x18\xa0\x01 \x01(\v2\x1f.raftboard.board.v1.MemberStartH\x00R\vmemberStart\x12?\n" +
 	"\n" +
-	"member_end\x18\xa1\x01 \x01(\v2\x1d.raftboard.board.v1.MemberEndH\x00R\tmemberEndB\x04\n" +
+	"member_end\x18\xa1\x01 \x01(\v2\x1d.raftboard.board.v1.MemberEndH\x00R\tmemberEnd\x12E\n" +
+	"\fcancel_items\x18\xaa\x01 \x01(\v2\x1f.raftboard.board.v1.CancelItemsH\x00R\vcancelItems\x12B\n" +
+	"\vretry_items\x18\xab\x01 \x01(\v2\x1e.raftboard.board.v1.RetryItemsH\x00R\n" +
+	"retryItems\x12?\n" +
+	"\n" +
+	"edit_items\x18\xac\x01 \x01(\v2\x1d.raftboard.board.v1.EditItemsH\x00R\teditItems\x12<\n" +
+	"\tqueue_set\x18\xad\x01 \x01(\v2\x1c.raftboard.board.v1.QueueSetH\x00R\bqueueSetB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -13325,7 +14366,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eReportConflict\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x1a\n" +
-	"\battempts\x18\x03 \x01(\rR\battempts\"\xda\x01\n" +
+	"\battempts\x18\x03 \x01(\rR\battempts\"\xfe\x01\n" +
 	"\x05Claim\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -13335,8 +14376,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\await_ms\x18\x05 \x01(\x03R\x06waitMs\x12\x1d\n" +
 	"\n" +
 	"confirm_ms\x18\x06 \x01(\x03R\tconfirmMs\x12!\n" +
-	"\fmax_attempts\x18\a \x01(\rR\vmaxAttemptsB\x0e\n" +
-	"\f_duration_ms\"\xcc\x01\n" +
+	"\fmax_attempts\x18\a \x01(\rR\vmaxAttempts\x12\"\n" +
+	"\rtime_limit_ms\x18\b \x01(\x03R\vtimeLimitMsB\x0e\n" +
+	"\f_duration_ms\"\xf0\x01\n" +
 	"\tClaimNext\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12$\n" +
 	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
@@ -13345,7 +14387,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\await_ms\x18\x04 \x01(\x03R\x06waitMs\x12\x1d\n" +
 	"\n" +
 	"confirm_ms\x18\x05 \x01(\x03R\tconfirmMs\x12!\n" +
-	"\fmax_attempts\x18\x06 \x01(\rR\vmaxAttemptsB\x0e\n" +
+	"\fmax_attempts\x18\x06 \x01(\rR\vmaxAttempts\x12\"\n" +
+	"\rtime_limit_ms\x18\a \x01(\x03R\vtimeLimitMsB\x0e\n" +
 	"\f_duration_ms\"G\n" +
 	"\n" +
 	"WaitCancel\x12\x10\n" +
@@ -13358,13 +14401,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12 \n" +
 	"\textend_ms\x18\x03 \x01(\x03H\x00R\bextendMs\x88\x01\x01B\f\n" +
 	"\n" +
-	"_extend_ms\"S\n" +
+	"_extend_ms\"y\n" +
 	"\aRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06refund\x18\x03 \x01(\bR\x06refund\"\xce\x01\n" +
+	"\x06refund\x18\x03 \x01(\bR\x06refund\x12$\n" +
+	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\"\xce\x01\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -13402,7 +14446,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
 	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\x122\n" +
-	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\"\x86\x02\n" +
+	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\"\xb8\x02\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -13412,7 +14456,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13expected_dependents\x18\x06 \x01(\rR\x12expectedDependents\x12\x16\n" +
 	"\x06source\x18\a \x01(\tR\x06source\x12\x18\n" +
 	"\asummary\x18\b \x01(\tR\asummary\x12\x14\n" +
-	"\x05cites\x18\t \x03(\tR\x05citesB\v\n" +
+	"\x05cites\x18\t \x03(\tR\x05cites\x12\x1a\n" +
+	"\bassignee\x18\n" +
+	" \x01(\tR\bassignee\x12\x14\n" +
+	"\x05after\x18\v \x03(\tR\x05afterB\v\n" +
 	"\t_priority\"\x93\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -13421,14 +14468,83 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"until_t_ms\x18\x04 \x01(\x03R\buntilTMs\x12\x12\n" +
 	"\x04sent\x18\x05 \x01(\x04R\x04sent\x12\x18\n" +
-	"\askipped\x18\x06 \x03(\x04R\askipped\"\xcd\x01\n" +
+	"\askipped\x18\x06 \x03(\x04R\askipped\"\xeb\x01\n" +
 	"\x05Purge\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\"\n" +
 	"\rolder_than_ms\x18\x03 \x01(\x03R\volderThanMs\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x17\n" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12!\n" +
-	"\fkeep_results\x18\x06 \x01(\bR\vkeepResults\"D\n" +
+	"\fkeep_results\x18\x06 \x01(\bR\vkeepResults\x12\x1c\n" +
+	"\tcancelled\x18\a \x01(\bR\tcancelled\"\xbe\x01\n" +
+	"\tSelection\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\x12:\n" +
+	"\bstatuses\x18\x03 \x03(\x0e2\x1e.raftboard.board.v1.ItemStatusR\bstatuses\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\tR\x04from\x12\x1a\n" +
+	"\tup_to_rev\x18\x05 \x01(\x04R\aupToRev\x12\x17\n" +
+	"\adry_run\x18\x06 \x01(\bR\x06dryRun\"z\n" +
+	"\vCancelItems\x123\n" +
+	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1e\n" +
+	"\n" +
+	"dependents\x18\x03 \x01(\bR\n" +
+	"dependents\"U\n" +
+	"\n" +
+	"RetryItems\x123\n" +
+	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x12\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\"\xec\x02\n" +
+	"\tEditItems\x123\n" +
+	"\x05items\x18\x01 \x01(\v2\x1d.raftboard.board.v1.SelectionR\x05items\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1f\n" +
+	"\bpriority\x18\x03 \x01(\rH\x00R\bpriority\x88\x01\x01\x12\x1e\n" +
+	"\bdelay_ms\x18\x04 \x01(\x03H\x01R\adelayMs\x88\x01\x01\x121\n" +
+	"\x05needs\x18\x05 \x01(\v2\x1b.raftboard.board.v1.KeyListR\x05needs\x121\n" +
+	"\x05after\x18\x06 \x01(\v2\x1b.raftboard.board.v1.KeyListR\x05after\x12\x1f\n" +
+	"\bassignee\x18\a \x01(\tH\x02R\bassignee\x88\x01\x01\x12\x19\n" +
+	"\x05value\x18\b \x01(\fH\x03R\x05value\x88\x01\x01B\v\n" +
+	"\t_priorityB\v\n" +
+	"\t_delay_msB\v\n" +
+	"\t_assigneeB\b\n" +
+	"\x06_value\"\x1d\n" +
+	"\aKeyList\x12\x12\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\"\xea\x01\n" +
+	"\bQueueSet\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
+	"\x06paused\x18\x02 \x01(\bH\x00R\x06paused\x88\x01\x01\x12$\n" +
+	"\vmax_running\x18\x03 \x01(\rH\x01R\n" +
+	"maxRunning\x88\x01\x01\x12,\n" +
+	"\x04rate\x18\x04 \x01(\v2\x18.raftboard.board.v1.RateR\x04rate\x12\x17\n" +
+	"\x04open\x18\x05 \x01(\bH\x02R\x04open\x88\x01\x01\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reasonB\t\n" +
+	"\a_pausedB\x0e\n" +
+	"\f_max_runningB\a\n" +
+	"\x05_open\"3\n" +
+	"\x04Rate\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x15\n" +
+	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\"\xbb\x02\n" +
+	"\tQueueRule\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x16\n" +
+	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x1f\n" +
+	"\vmax_running\x18\x03 \x01(\rR\n" +
+	"maxRunning\x12,\n" +
+	"\x04rate\x18\x04 \x01(\v2\x18.raftboard.board.v1.RateR\x04rate\x12\x12\n" +
+	"\x04open\x18\x05 \x01(\bR\x04open\x12\x1c\n" +
+	"\tfinishing\x18\x06 \x01(\bR\tfinishing\x12\x16\n" +
+	"\x06author\x18\a \x01(\tR\x06author\x12\x16\n" +
+	"\x06reason\x18\b \x01(\tR\x06reason\x12\x17\n" +
+	"\awall_ms\x18\t \x01(\x03R\x06wallMs\x122\n" +
+	"\x06grants\x18\n" +
+	" \x03(\v2\x1a.raftboard.board.v1.GrantsR\x06grants\"1\n" +
+	"\x06Grants\x12\x11\n" +
+	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"d\n" +
+	"\aRetried\x12\x0e\n" +
+	"\x02by\x18\x01 \x01(\tR\x02by\x12\x12\n" +
+	"\x04note\x18\x02 \x01(\tR\x04note\x12\x1d\n" +
+	"\n" +
+	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
+	"\x06worker\x18\x04 \x01(\tR\x06worker\"D\n" +
 	"\vPhaseDefine\x125\n" +
 	"\x06phases\x18\x01 \x03(\v2\x1d.raftboard.board.v1.PhaseSpecR\x06phases\"\xa8\x01\n" +
 	"\tPhaseSpec\x12\x0e\n" +
@@ -13669,7 +14785,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
 	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
-	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xc8\t\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xe2\v\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -13717,7 +14833,16 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fpartial_omitted\x18\" \x01(\rR\x0epartialOmitted\x12\x19\n" +
 	"\bdelay_ms\x18# \x01(\x03R\adelayMs\x12!\n" +
 	"\fmax_attempts\x18$ \x01(\rR\vmaxAttempts\x12)\n" +
-	"\x10earlier_attempts\x18% \x01(\rR\x0fearlierAttemptsB\v\n" +
+	"\x10earlier_attempts\x18% \x01(\rR\x0fearlierAttempts\x12\x1c\n" +
+	"\tcancelled\x18& \x01(\bR\tcancelled\x12\x1a\n" +
+	"\bassignee\x18' \x01(\tR\bassignee\x12\x14\n" +
+	"\x05after\x18( \x03(\tR\x05after\x12\x1a\n" +
+	"\bawaiting\x18) \x01(\bR\bawaiting\x12\x1c\n" +
+	"\tunmatched\x18* \x01(\rR\tunmatched\x12\x1b\n" +
+	"\tneeds_pos\x18+ \x01(\x04R\bneedsPos\x12\"\n" +
+	"\rtime_limit_ms\x18, \x01(\x03R\vtimeLimitMs\x125\n" +
+	"\aretried\x18- \x01(\v2\x1b.raftboard.board.v1.RetriedR\aretried\x12\x16\n" +
+	"\x06poster\x18. \x01(\tR\x06posterB\v\n" +
 	"\t_priority\"\xce\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -13898,7 +15023,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bsegments\x18\x01 \x01(\rR\bsegments\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
-	"\x05count\x18\x04 \x01(\x04R\x05count\"\xcf\x01\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count\"\x89\x02\n" +
 	"\x0fNamespaceCounts\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x12\n" +
@@ -13907,7 +15032,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06parked\x18\x05 \x01(\x04R\x06parked\x12\x12\n" +
 	"\x04done\x18\x06 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05ready\x18\a \x01(\x04R\x05ready\x12\x18\n" +
-	"\ablocked\x18\b \x01(\x04R\ablocked\"\xc2\x10\n" +
+	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
+	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
+	"\bassigned\x18\n" +
+	" \x01(\x04R\bassigned\"\xca\x11\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -13978,13 +15106,17 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"your_lease\x18] \x01(\v2\x19.raftboard.board.v1.EndedR\tyourLease\x126\n" +
 	"\x06status\x18^ \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12\x18\n" +
-	"\aattempt\x18_ \x01(\rR\aattempt\x12 \n" +
+	"\aattempt\x18_ \x01(\rR\aattempt\x125\n" +
+	"\aretried\x18` \x01(\v2\x1b.raftboard.board.v1.RetriedR\aretried\x12'\n" +
+	"\x10time_limit_in_ms\x18a \x01(\x03R\rtimeLimitInMs\x12\x12\n" +
+	"\x04rule\x18b \x01(\tR\x04rule\x12\x12\n" +
+	"\x04open\x18c \x01(\bR\x04open\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
-	"_failed_op\"\x98\x02\n" +
+	"_failed_op\"\x9e\x03\n" +
 	"\x05Tally\x12\x16\n" +
 	"\x06posted\x18\x01 \x01(\x04R\x06posted\x12\x1a\n" +
 	"\bexisting\x18\x02 \x01(\x04R\bexisting\x12\x1c\n" +
@@ -13994,7 +15126,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0epurged_results\x18\x06 \x01(\x04R\rpurgedResults\x12!\n" +
 	"\fpurged_bytes\x18\a \x01(\x04R\vpurgedBytes\x12\x16\n" +
 	"\x06needed\x18\b \x01(\x04R\x06needed\x12\x1a\n" +
-	"\brestored\x18\t \x01(\x04R\brestored\"O\n" +
+	"\brestored\x18\t \x01(\x04R\brestored\x12\x18\n" +
+	"\achanged\x18\n" +
+	" \x01(\x04R\achanged\x12\x1e\n" +
+	"\n" +
+	"dependents\x18\v \x01(\x04R\n" +
+	"dependents\x12\x12\n" +
+	"\x04held\x18\f \x01(\x04R\x04held\x12\x1c\n" +
+	"\tforbidden\x18\r \x01(\x04R\tforbidden\x12\x18\n" +
+	"\askipped\x18\x0e \x01(\x04R\askipped\"O\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1d\n" +
 	"\n" +
@@ -14097,7 +15237,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\x96\x0f\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xd6\x0f\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -14138,7 +15278,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfork_source\x18G \x01(\fH\x00R\n" +
 	"forkSource\x123\n" +
 	"\x06spared\x18H \x01(\v2\x19.raftboard.board.v1.EntryH\x00R\x06spared\x127\n" +
-	"\aremoved\x18I \x01(\v2\x1b.raftboard.board.v1.RemovedH\x00R\aremoved\x12\x12\n" +
+	"\aremoved\x18I \x01(\v2\x1b.raftboard.board.v1.RemovedH\x00R\aremoved\x12>\n" +
+	"\n" +
+	"queue_rule\x18J \x01(\v2\x1d.raftboard.board.v1.QueueRuleH\x00R\tqueueRule\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -14193,7 +15335,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x10LEASE_STATE_FREE\x10\x01\x12\x14\n" +
 	"\x10LEASE_STATE_HELD\x10\x02\x12\x16\n" +
 	"\x12LEASE_STATE_PARKED\x10\x03\x12\x14\n" +
-	"\x10LEASE_STATE_DONE\x10\x04*\x9e\x02\n" +
+	"\x10LEASE_STATE_DONE\x10\x04*\xcf\x02\n" +
 	"\aEndedBy\x12\x18\n" +
 	"\x14ENDED_BY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10ENDED_BY_EXPIRED\x10\x01\x12\x15\n" +
@@ -14207,7 +15349,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fENDED_BY_FORKED\x10\t\x12\x15\n" +
 	"\x11ENDED_BY_RESTORED\x10\n" +
 	"\x12\x16\n" +
-	"\x12ENDED_BY_EXECUTION\x10\v*\xb6\x01\n" +
+	"\x12ENDED_BY_EXECUTION\x10\v\x12\x16\n" +
+	"\x12ENDED_BY_CANCELLED\x10\f\x12\x17\n" +
+	"\x13ENDED_BY_TIME_LIMIT\x10\r*\xd1\x01\n" +
 	"\n" +
 	"ItemStatus\x12\x1b\n" +
 	"\x17ITEM_STATUS_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -14216,12 +15360,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x13ITEM_STATUS_BLOCKED\x10\x03\x12\x14\n" +
 	"\x10ITEM_STATUS_HELD\x10\x04\x12\x16\n" +
 	"\x12ITEM_STATUS_PARKED\x10\x05\x12\x14\n" +
-	"\x10ITEM_STATUS_DONE\x10\x06*m\n" +
+	"\x10ITEM_STATUS_DONE\x10\x06\x12\x19\n" +
+	"\x15ITEM_STATUS_CANCELLED\x10\a*m\n" +
 	"\tLoopState\x12\x1a\n" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
 	"\x13LOOP_STATE_INACTIVE\x10\x02\x12\x14\n" +
-	"\x10LOOP_STATE_ENDED\x10\x03*\x91\b\n" +
+	"\x10LOOP_STATE_ENDED\x10\x03*\xc5\b\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_APPEND\x10\x01\x12\f\n" +
@@ -14268,7 +15413,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eKIND_DELIVERED\x10-\x12\x15\n" +
 	"\x11KIND_MEMBER_START\x10.\x12\x13\n" +
 	"\x0fKIND_MEMBER_END\x10/\x12\x10\n" +
-	"\fKIND_ARCHIVE\x100\x12\x11\n" +
+	"\fKIND_ARCHIVE\x100\x12\x0f\n" +
+	"\vKIND_CANCEL\x101\x12\r\n" +
+	"\tKIND_EDIT\x102\x12\x12\n" +
+	"\x0eKIND_QUEUE_SET\x103\x12\x11\n" +
 	"\rKIND_CONFLICT\x10@\x12\x10\n" +
 	"\fKIND_REFUSED\x10A\x12\x17\n" +
 	"\x13KIND_FENCE_REJECTED\x10B\x12\r\n" +
@@ -14396,7 +15544,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 119)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -14467,89 +15615,99 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Item)(nil),             // 66: raftboard.board.v1.Item
 	(*Backlog)(nil),          // 67: raftboard.board.v1.Backlog
 	(*Purge)(nil),            // 68: raftboard.board.v1.Purge
-	(*PhaseDefine)(nil),      // 69: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 70: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 71: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 72: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 73: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 74: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 75: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 76: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 77: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 78: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 79: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 80: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 81: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 82: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 83: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 84: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 85: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 86: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 87: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 88: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 89: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 90: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 91: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 92: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 93: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 94: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 95: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 96: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 97: raftboard.board.v1.Kept
-	(*Event)(nil),            // 98: raftboard.board.v1.Event
-	(*Node)(nil),             // 99: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 100: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 101: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 102: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 103: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 104: raftboard.board.v1.Removed
-	(*RemovedGroup)(nil),     // 105: raftboard.board.v1.RemovedGroup
-	(*NamespaceCounts)(nil),  // 106: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 107: raftboard.board.v1.Result
-	(*Tally)(nil),            // 108: raftboard.board.v1.Tally
-	(*Need)(nil),             // 109: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 110: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 111: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 112: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 113: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 114: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 115: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 116: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 117: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 118: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 119: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 120: raftboard.board.v1.Job
-	(*Floor)(nil),            // 121: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 122: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 123: raftboard.board.v1.Wording
-	(*Post)(nil),             // 124: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 125: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 126: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 127: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 128: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 129: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 130: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 131: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 132: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 133: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 134: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 135: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 136: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 137: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 138: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 139: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 140: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 141: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 142: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 143: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 144: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 145: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 146: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 147: raftboard.board.v1.Watermark
-	(*File)(nil),             // 148: raftboard.board.v1.File
-	(*FileChange)(nil),       // 149: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 150: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 151: raftboard.board.v1.Member
+	(*Selection)(nil),        // 69: raftboard.board.v1.Selection
+	(*CancelItems)(nil),      // 70: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 71: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 72: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 73: raftboard.board.v1.KeyList
+	(*QueueSet)(nil),         // 74: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 75: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 76: raftboard.board.v1.QueueRule
+	(*Grants)(nil),           // 77: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 78: raftboard.board.v1.Retried
+	(*PhaseDefine)(nil),      // 79: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 80: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 81: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 82: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 83: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 84: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 85: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 86: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 87: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 88: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 89: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 90: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 91: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 92: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 93: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 94: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 95: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 96: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 97: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 98: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 99: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 100: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 101: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 102: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 103: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 104: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 105: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 106: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 107: raftboard.board.v1.Kept
+	(*Event)(nil),            // 108: raftboard.board.v1.Event
+	(*Node)(nil),             // 109: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 110: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 111: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 112: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 113: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 114: raftboard.board.v1.Removed
+	(*RemovedGroup)(nil),     // 115: raftboard.board.v1.RemovedGroup
+	(*NamespaceCounts)(nil),  // 116: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 117: raftboard.board.v1.Result
+	(*Tally)(nil),            // 118: raftboard.board.v1.Tally
+	(*Need)(nil),             // 119: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 120: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 121: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 122: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 123: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 124: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 125: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 126: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 127: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 128: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 129: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 130: raftboard.board.v1.Job
+	(*Floor)(nil),            // 131: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 132: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 133: raftboard.board.v1.Wording
+	(*Post)(nil),             // 134: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 135: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 136: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 137: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 138: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 139: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 140: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 141: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 142: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 143: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 144: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 145: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 146: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 147: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 148: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 149: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 150: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 151: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 152: raftboard.board.v1.MemberEnd
+	(*FileSettings)(nil),     // 153: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 154: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 155: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 156: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 157: raftboard.board.v1.Watermark
+	(*File)(nil),             // 158: raftboard.board.v1.File
+	(*FileChange)(nil),       // 159: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 160: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 161: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -14598,170 +15756,186 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	57,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	65,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	68,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	69,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	73,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	74,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	75,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	76,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	77,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	78,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	79,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	80,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	124, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	125, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	126, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	127, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	128, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	129, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	130, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	131, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	132, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	133, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	134, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	135, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	136, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	137, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	138, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	139, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	140, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	141, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	142, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	99,  // 74: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	16,  // 75: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	85,  // 76: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	85,  // 77: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	40,  // 78: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	41,  // 79: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 80: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 81: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 82: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 83: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 84: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	41,  // 85: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 86: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	45,  // 87: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	46,  // 88: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	55,  // 89: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 90: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	60,  // 91: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 92: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	76,  // 93: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	124, // 94: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	132, // 95: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	133, // 96: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	134, // 97: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	135, // 98: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	136, // 99: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	137, // 100: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	47,  // 101: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	49,  // 102: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	53,  // 103: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	56,  // 104: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	66,  // 105: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	67,  // 106: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	41,  // 107: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	4,   // 108: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	70,  // 109: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	71,  // 110: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 111: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 112: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	72,  // 113: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 114: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 115: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	71,  // 116: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	72,  // 117: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 118: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	84,  // 119: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	143, // 120: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 121: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 122: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	89,  // 123: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	87,  // 124: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 125: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 126: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 127: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	92,  // 128: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	5,   // 129: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 130: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	94,  // 131: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 132: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 133: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	140, // 134: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	10,  // 135: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 136: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 137: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 138: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 139: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 140: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	100, // 141: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	99,  // 142: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 143: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	67,  // 144: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	105, // 145: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	10,  // 146: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 147: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	123, // 148: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	92,  // 149: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	106, // 150: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	94,  // 151: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	110, // 152: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	107, // 153: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 154: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	108, // 155: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	109, // 156: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	94,  // 157: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 158: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	144, // 159: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 160: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 161: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	101, // 162: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	85,  // 163: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	102, // 164: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	145, // 165: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	81,  // 166: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 167: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 168: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 169: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	118, // 170: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	112, // 171: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	86,  // 172: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	93,  // 173: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	95,  // 174: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	97,  // 175: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	98,  // 176: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	117, // 177: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	122, // 178: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	116, // 179: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	87,  // 180: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	88,  // 181: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	90,  // 182: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	103, // 183: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	121, // 184: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 185: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	81,  // 186: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	82,  // 187: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	83,  // 188: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	115, // 189: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	114, // 190: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	81,  // 191: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	113, // 192: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	96,  // 193: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	146, // 194: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	147, // 195: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	148, // 196: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	149, // 197: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	150, // 198: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	151, // 199: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	120, // 200: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	86,  // 201: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	104, // 202: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	19,  // 203: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	101, // 204: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	205, // [205:205] is the sub-list for method output_type
-	205, // [205:205] is the sub-list for method input_type
-	205, // [205:205] is the sub-list for extension type_name
-	205, // [205:205] is the sub-list for extension extendee
-	0,   // [0:205] is the sub-list for field type_name
+	79,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	83,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	84,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	85,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	86,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	87,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	88,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	89,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	90,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	134, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	135, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	136, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	137, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	138, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	139, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	140, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	141, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	142, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	143, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	144, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	145, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	146, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	147, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	148, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	149, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	150, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	151, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	152, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	70,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	71,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	72,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	74,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	109, // 78: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	16,  // 79: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	95,  // 80: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	95,  // 81: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	40,  // 82: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	41,  // 83: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 84: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 85: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 86: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 87: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 88: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	41,  // 89: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 90: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	45,  // 91: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	46,  // 92: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 93: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 94: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	60,  // 95: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 96: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	86,  // 97: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	134, // 98: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	142, // 99: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	143, // 100: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	144, // 101: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	145, // 102: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	146, // 103: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	147, // 104: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	47,  // 105: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	49,  // 106: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	53,  // 107: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	56,  // 108: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	66,  // 109: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	67,  // 110: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	41,  // 111: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	4,   // 112: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 113: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	69,  // 114: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	69,  // 115: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	69,  // 116: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 117: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	73,  // 118: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	75,  // 119: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	75,  // 120: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	77,  // 121: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	80,  // 122: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	81,  // 123: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	82,  // 124: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 125: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	82,  // 126: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 127: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 128: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	81,  // 129: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	82,  // 130: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 131: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	94,  // 132: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	153, // 133: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 134: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 135: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 136: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	97,  // 137: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 138: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 139: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 140: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	102, // 141: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	78,  // 142: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	5,   // 143: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 144: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	104, // 145: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 146: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 147: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	150, // 148: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	10,  // 149: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 150: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 151: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 152: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 153: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 154: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	110, // 155: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	109, // 156: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 157: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	67,  // 158: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	115, // 159: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	10,  // 160: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 161: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	133, // 162: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	102, // 163: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	116, // 164: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	104, // 165: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	120, // 166: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	117, // 167: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 168: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	118, // 169: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	119, // 170: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	104, // 171: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 172: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	78,  // 173: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	154, // 174: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 175: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 176: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	111, // 177: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	95,  // 178: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 179: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	155, // 180: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	91,  // 181: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	92,  // 182: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 183: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 184: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	128, // 185: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	122, // 186: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	96,  // 187: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	103, // 188: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	105, // 189: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	107, // 190: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	108, // 191: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	127, // 192: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	132, // 193: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	126, // 194: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	97,  // 195: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	98,  // 196: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	100, // 197: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	113, // 198: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	131, // 199: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 200: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	91,  // 201: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	92,  // 202: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	93,  // 203: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	125, // 204: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	124, // 205: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	91,  // 206: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	123, // 207: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	106, // 208: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	156, // 209: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	157, // 210: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	158, // 211: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	159, // 212: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	160, // 213: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	161, // 214: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	130, // 215: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	96,  // 216: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	114, // 217: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	76,  // 218: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	19,  // 219: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	111, // 220: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	221, // [221:221] is the sub-list for method output_type
+	221, // [221:221] is the sub-list for method input_type
+	221, // [221:221] is the sub-list for extension type_name
+	221, // [221:221] is the sub-list for extension extendee
+	0,   // [0:221] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -14840,6 +16014,10 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_FileWait)(nil),
 		(*Command_MemberStart)(nil),
 		(*Command_MemberEnd)(nil),
+		(*Command_CancelItems)(nil),
+		(*Command_RetryItems)(nil),
+		(*Command_EditItems)(nil),
+		(*Command_QueueSet)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -14873,14 +16051,16 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[48].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[49].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[58].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[57].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[78].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[92].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[104].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[68].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[69].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[71].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[72].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[102].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[114].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -14914,6 +16094,7 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_ForkSource)(nil),
 		(*SnapshotRecord_Spared)(nil),
 		(*SnapshotRecord_Removed)(nil),
+		(*SnapshotRecord_QueueRule)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -14921,7 +16102,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   109,
+			NumMessages:   119,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

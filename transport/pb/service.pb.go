@@ -351,6 +351,8 @@ type ReadRequest struct {
 	//	*ReadRequest_Archive
 	//	*ReadRequest_Desks
 	//	*ReadRequest_Members
+	//	*ReadRequest_Rules
+	//	*ReadRequest_Endings
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -782,6 +784,24 @@ func (x *ReadRequest) GetMembers() *MembersQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetRules() *RulesQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Rules); ok {
+			return x.Rules
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetEndings() *EndingsQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Endings); ok {
+			return x.Endings
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -934,6 +954,14 @@ type ReadRequest_Members struct {
 	Members *MembersQuery `protobuf:"bytes,90,opt,name=members,proto3,oneof"`
 }
 
+type ReadRequest_Rules struct {
+	Rules *RulesQuery `protobuf:"bytes,100,opt,name=rules,proto3,oneof"`
+}
+
+type ReadRequest_Endings struct {
+	Endings *EndingsQuery `protobuf:"bytes,101,opt,name=endings,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1007,6 +1035,10 @@ func (*ReadRequest_Archive) isReadRequest_Query() {}
 func (*ReadRequest_Desks) isReadRequest_Query() {}
 
 func (*ReadRequest_Members) isReadRequest_Query() {}
+
+func (*ReadRequest_Rules) isReadRequest_Query() {}
+
+func (*ReadRequest_Endings) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1493,6 +1525,260 @@ func (x *QueueQuery) GetPattern() string {
 	return ""
 }
 
+// RulesQuery asks for the rules whose patterns overlap a pattern, with the counts of their items.
+type RulesQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RulesQuery) Reset() {
+	*x = RulesQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RulesQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RulesQuery) ProtoMessage() {}
+
+func (x *RulesQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RulesQuery.ProtoReflect.Descriptor instead.
+func (*RulesQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *RulesQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+type RulesAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rules         []*RuleRow             `protobuf:"bytes,1,rep,name=rules,proto3" json:"rules,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RulesAnswer) Reset() {
+	*x = RulesAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RulesAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RulesAnswer) ProtoMessage() {}
+
+func (x *RulesAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RulesAnswer.ProtoReflect.Descriptor instead.
+func (*RulesAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RulesAnswer) GetRules() []*RuleRow {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+type RuleRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rule          *pb.QueueRule          `protobuf:"bytes,1,opt,name=rule,proto3" json:"rule,omitempty"`     // without its grants
+	Counts        *pb.NamespaceCounts    `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"` // of its own pattern; only a RulesAnswer has them
+	Running       uint32                 `protobuf:"varint,3,opt,name=running,proto3" json:"running,omitempty"`
+	RecentGrants  uint32                 `protobuf:"varint,4,opt,name=recent_grants,json=recentGrants,proto3" json:"recent_grants,omitempty"` // those that count against its rate
+	HoldsBack     string                 `protobuf:"bytes,5,opt,name=holds_back,json=holdsBack,proto3" json:"holds_back,omitempty"`           // why it allows no grant now: paused, running_limit or rate_limit; "": it allows one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RuleRow) Reset() {
+	*x = RuleRow{}
+	mi := &file_transport_pb_service_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RuleRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RuleRow) ProtoMessage() {}
+
+func (x *RuleRow) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RuleRow.ProtoReflect.Descriptor instead.
+func (*RuleRow) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *RuleRow) GetRule() *pb.QueueRule {
+	if x != nil {
+		return x.Rule
+	}
+	return nil
+}
+
+func (x *RuleRow) GetCounts() *pb.NamespaceCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *RuleRow) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *RuleRow) GetRecentGrants() uint32 {
+	if x != nil {
+		return x.RecentGrants
+	}
+	return 0
+}
+
+func (x *RuleRow) GetHoldsBack() string {
+	if x != nil {
+		return x.HoldsBack
+	}
+	return ""
+}
+
+// EndingsQuery asks which leases the caller's loops have lost. It takes at most 256 loops.
+type EndingsQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Loops         []string               `protobuf:"bytes,1,rep,name=loops,proto3" json:"loops,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndingsQuery) Reset() {
+	*x = EndingsQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndingsQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndingsQuery) ProtoMessage() {}
+
+func (x *EndingsQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndingsQuery.ProtoReflect.Descriptor instead.
+func (*EndingsQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *EndingsQuery) GetLoops() []string {
+	if x != nil {
+		return x.Loops
+	}
+	return nil
+}
+
+type EndingsAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ended         []*pb.Ended            `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndingsAnswer) Reset() {
+	*x = EndingsAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndingsAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndingsAnswer) ProtoMessage() {}
+
+func (x *EndingsAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndingsAnswer.ProtoReflect.Descriptor instead.
+func (*EndingsAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *EndingsAnswer) GetEnded() []*pb.Ended {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
 // ResultsQuery asks for the done items of a pattern with their results, in the order of their keys.
 type ResultsQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1507,7 +1793,7 @@ type ResultsQuery struct {
 
 func (x *ResultsQuery) Reset() {
 	*x = ResultsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[11]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1519,7 +1805,7 @@ func (x *ResultsQuery) String() string {
 func (*ResultsQuery) ProtoMessage() {}
 
 func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[11]
+	mi := &file_transport_pb_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +1818,7 @@ func (x *ResultsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsQuery.ProtoReflect.Descriptor instead.
 func (*ResultsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{11}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ResultsQuery) GetPattern() string {
@@ -1575,7 +1861,7 @@ type SearchQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`     // in the key, a kept version or the reason of the last failure, in any letter case
-	Status        string                 `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"` // ready, delayed, blocked, held, stalled, retrying, parked or done
+	Status        string                 `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"` // ready, delayed, blocked, held, stalled, retrying, parked, cancelled or done
 	Holder        string                 `protobuf:"bytes,4,opt,name=holder,proto3" json:"holder,omitempty"`
 	Count         bool                   `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`                                // answer with the total of all pages
 	OldestFirst   bool                   `protobuf:"varint,6,opt,name=oldest_first,json=oldestFirst,proto3" json:"oldest_first,omitempty"` // with a status: one page of the items that were claimed longest ago
@@ -1587,7 +1873,7 @@ type SearchQuery struct {
 
 func (x *SearchQuery) Reset() {
 	*x = SearchQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1885,7 @@ func (x *SearchQuery) String() string {
 func (*SearchQuery) ProtoMessage() {}
 
 func (x *SearchQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[12]
+	mi := &file_transport_pb_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1898,7 @@ func (x *SearchQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchQuery.ProtoReflect.Descriptor instead.
 func (*SearchQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{12}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SearchQuery) GetPattern() string {
@@ -1682,7 +1968,7 @@ type SearchAnswer struct {
 
 func (x *SearchAnswer) Reset() {
 	*x = SearchAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1694,7 +1980,7 @@ func (x *SearchAnswer) String() string {
 func (*SearchAnswer) ProtoMessage() {}
 
 func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[13]
+	mi := &file_transport_pb_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1707,7 +1993,7 @@ func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchAnswer.ProtoReflect.Descriptor instead.
 func (*SearchAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{13}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SearchAnswer) GetRows() []*SearchRow {
@@ -1746,7 +2032,7 @@ type SearchRow struct {
 
 func (x *SearchRow) Reset() {
 	*x = SearchRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1758,7 +2044,7 @@ func (x *SearchRow) String() string {
 func (*SearchRow) ProtoMessage() {}
 
 func (x *SearchRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[14]
+	mi := &file_transport_pb_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1771,7 +2057,7 @@ func (x *SearchRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRow.ProtoReflect.Descriptor instead.
 func (*SearchRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{14}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SearchRow) GetKey() string {
@@ -1833,7 +2119,7 @@ type DesksQuery struct {
 
 func (x *DesksQuery) Reset() {
 	*x = DesksQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +2131,7 @@ func (x *DesksQuery) String() string {
 func (*DesksQuery) ProtoMessage() {}
 
 func (x *DesksQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[15]
+	mi := &file_transport_pb_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +2144,7 @@ func (x *DesksQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksQuery.ProtoReflect.Descriptor instead.
 func (*DesksQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{15}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DesksQuery) GetAfter() string {
@@ -1878,7 +2164,7 @@ type DesksAnswer struct {
 
 func (x *DesksAnswer) Reset() {
 	*x = DesksAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +2176,7 @@ func (x *DesksAnswer) String() string {
 func (*DesksAnswer) ProtoMessage() {}
 
 func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[16]
+	mi := &file_transport_pb_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +2189,7 @@ func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksAnswer.ProtoReflect.Descriptor instead.
 func (*DesksAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{16}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DesksAnswer) GetDesks() []string {
@@ -1928,7 +2214,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2226,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[17]
+	mi := &file_transport_pb_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2239,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{17}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
 }
 
 type StatsQuery struct {
@@ -1965,7 +2251,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1977,7 +2263,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1990,7 +2276,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StatsQuery) GetRoom() bool {
@@ -2008,7 +2294,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2020,7 +2306,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2033,7 +2319,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -2050,7 +2336,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2348,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2361,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -2124,7 +2410,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2422,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2435,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -2190,7 +2476,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2488,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2501,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -2287,7 +2573,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2585,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2598,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -2359,7 +2645,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2371,7 +2657,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2384,7 +2670,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -2403,7 +2689,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2701,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2714,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -2449,7 +2735,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2747,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2760,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -2508,7 +2794,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2520,7 +2806,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2533,7 +2819,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -2563,7 +2849,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2575,7 +2861,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2588,7 +2874,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -2631,7 +2917,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2643,7 +2929,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2656,7 +2942,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -2691,7 +2977,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2703,7 +2989,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2716,7 +3002,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -2749,7 +3035,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +3047,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +3060,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
 }
 
 type ExecutionsAnswer struct {
@@ -2786,7 +3072,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +3084,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +3097,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -2833,7 +3119,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2845,7 +3131,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2858,7 +3144,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -2931,6 +3217,8 @@ type ReadResponse struct {
 	//	*ReadResponse_Archive
 	//	*ReadResponse_Desks
 	//	*ReadResponse_Members
+	//	*ReadResponse_Rules
+	//	*ReadResponse_Endings
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2938,7 +3226,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3238,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3251,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -3362,6 +3650,24 @@ func (x *ReadResponse) GetMembers() *MembersAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetRules() *RulesAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Rules); ok {
+			return x.Rules
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetEndings() *EndingsAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Endings); ok {
+			return x.Endings
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -3514,6 +3820,14 @@ type ReadResponse_Members struct {
 	Members *MembersAnswer `protobuf:"bytes,90,opt,name=members,proto3,oneof"`
 }
 
+type ReadResponse_Rules struct {
+	Rules *RulesAnswer `protobuf:"bytes,100,opt,name=rules,proto3,oneof"`
+}
+
+type ReadResponse_Endings struct {
+	Endings *EndingsAnswer `protobuf:"bytes,101,opt,name=endings,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -3588,6 +3902,10 @@ func (*ReadResponse_Desks) isReadResponse_Answer() {}
 
 func (*ReadResponse_Members) isReadResponse_Answer() {}
 
+func (*ReadResponse_Rules) isReadResponse_Answer() {}
+
+func (*ReadResponse_Endings) isReadResponse_Answer() {}
+
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entry         *pb.Entry              `protobuf:"bytes,1,opt,name=entry,proto3" json:"entry,omitempty"`
@@ -3601,7 +3919,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3613,7 +3931,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3626,7 +3944,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -3676,7 +3994,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3688,7 +4006,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3701,7 +4019,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -3752,7 +4070,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +4082,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +4095,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListItem) GetKey() string {
@@ -3875,7 +4193,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3887,7 +4205,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3900,7 +4218,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -3936,7 +4254,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3948,7 +4266,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3961,7 +4279,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -4002,7 +4320,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4332,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4345,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -4054,13 +4372,15 @@ type LeaseRow struct {
 	Status           pb.ItemStatus          `protobuf:"varint,6,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"`
 	FreeInMs         int64                  `protobuf:"varint,7,opt,name=free_in_ms,json=freeInMs,proto3" json:"free_in_ms,omitempty"` // until its delay ends
 	BlockedBy        []string               `protobuf:"bytes,8,rep,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // the first three items that it still needs
+	HeldBack         string                 `protobuf:"bytes,9,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`    // of a ready item: paused, running_limit or rate_limit, if a rule allows no grant now
+	Rule             string                 `protobuf:"bytes,10,opt,name=rule,proto3" json:"rule,omitempty"`                           // the pattern of that rule
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4072,7 +4392,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4085,7 +4405,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -4144,18 +4464,38 @@ func (x *LeaseRow) GetBlockedBy() []string {
 	return nil
 }
 
+func (x *LeaseRow) GetHeldBack() string {
+	if x != nil {
+		return x.HeldBack
+	}
+	return ""
+}
+
+func (x *LeaseRow) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
 type QueueAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Counts        *pb.NamespaceCounts    `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"`
-	Stuck         uint64                 `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"`  // blocked items that need a parked one, directly or through others
-	Parked        []*pb.Lease            `protobuf:"bytes,3,rep,name=parked,proto3" json:"parked,omitempty"` // up to 10 parked items that match, or that stuck items need
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// So that older clients do not take cancelled items for a success, parked includes them here. The Go client subtracts them.
+	Counts *pb.NamespaceCounts `protobuf:"bytes,1,opt,name=counts,proto3" json:"counts,omitempty"`
+	Stuck  uint64              `protobuf:"varint,2,opt,name=stuck,proto3" json:"stuck,omitempty"` // blocked items that cannot run until somebody acts
+	// Up to 10 parked items that match, and the causes of stuck ones: parked or cancelled items that they need, and
+	// blocked items that come after a pattern which no item has matched.
+	Parked        []*pb.Lease `protobuf:"bytes,3,rep,name=parked,proto3" json:"parked,omitempty"`
+	Open          bool        `protobuf:"varint,4,opt,name=open,proto3" json:"open,omitempty"`                            // a rule says that more items are coming
+	ForOthers     uint64      `protobuf:"varint,5,opt,name=for_others,json=forOthers,proto3" json:"for_others,omitempty"` // ready, delayed, held and blocked items, not stuck, that are assigned to another name than the caller's
+	Rules         []*RuleRow  `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`                           // those that overlap the pattern, as far as the caller may read them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueAnswer) Reset() {
 	*x = QueueAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4507,7 @@ func (x *QueueAnswer) String() string {
 func (*QueueAnswer) ProtoMessage() {}
 
 func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4520,7 @@ func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
 func (*QueueAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
@@ -4204,6 +4544,27 @@ func (x *QueueAnswer) GetParked() []*pb.Lease {
 	return nil
 }
 
+func (x *QueueAnswer) GetOpen() bool {
+	if x != nil {
+		return x.Open
+	}
+	return false
+}
+
+func (x *QueueAnswer) GetForOthers() uint64 {
+	if x != nil {
+		return x.ForOthers
+	}
+	return 0
+}
+
+func (x *QueueAnswer) GetRules() []*RuleRow {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
 type ResultsAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*ItemResult          `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
@@ -4216,7 +4577,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4589,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4602,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -4285,7 +4646,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4658,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4671,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -4358,7 +4719,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4370,7 +4731,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4383,7 +4744,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -4510,7 +4871,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4883,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4896,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -4579,7 +4940,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4591,7 +4952,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4604,7 +4965,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -4663,7 +5024,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4675,7 +5036,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4688,7 +5049,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -4795,7 +5156,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4807,7 +5168,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4820,7 +5181,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -4860,7 +5221,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4872,7 +5233,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4885,7 +5246,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -4949,7 +5310,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4961,7 +5322,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4974,7 +5335,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -5019,7 +5380,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5031,7 +5392,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5044,7 +5405,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -5101,7 +5462,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5113,7 +5474,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5126,7 +5487,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -5167,7 +5528,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5179,7 +5540,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5192,7 +5553,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -5228,7 +5589,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5240,7 +5601,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5253,7 +5614,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *BoardRow) GetName() string {
@@ -5348,7 +5709,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5360,7 +5721,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5373,7 +5734,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -5454,7 +5815,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5466,7 +5827,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5479,7 +5840,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -5630,7 +5991,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5642,7 +6003,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5655,7 +6016,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -5713,7 +6074,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5725,7 +6086,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5738,7 +6099,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -5792,7 +6153,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5804,7 +6165,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5817,7 +6178,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -5880,7 +6241,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5892,7 +6253,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5905,7 +6266,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -5947,7 +6308,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6320,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6333,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -6048,7 +6409,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6060,7 +6421,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6073,7 +6434,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -6101,7 +6462,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6113,7 +6474,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6126,7 +6487,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -6164,7 +6525,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6176,7 +6537,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6189,7 +6550,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -6230,7 +6591,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6242,7 +6603,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6255,7 +6616,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -6280,7 +6641,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6292,7 +6653,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6305,7 +6666,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -6367,7 +6728,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6379,7 +6740,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6392,7 +6753,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -6420,7 +6781,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6432,7 +6793,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6445,7 +6806,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -6487,7 +6848,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6499,7 +6860,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6512,7 +6873,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -6607,7 +6968,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6619,7 +6980,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6632,7 +6993,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 type SessionResponse struct {
@@ -6654,7 +7015,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6666,7 +7027,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6679,7 +7040,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -6769,7 +7130,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6781,7 +7142,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6794,7 +7155,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -6832,7 +7193,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6844,7 +7205,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6857,7 +7218,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -6983,7 +7344,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6995,7 +7356,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7008,7 +7369,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -7132,7 +7493,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7505,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7518,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -7185,7 +7546,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7197,7 +7558,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7210,7 +7571,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -7240,7 +7601,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7252,7 +7613,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7265,7 +7626,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -7305,7 +7666,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7317,7 +7678,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7330,7 +7691,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -7349,7 +7710,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7361,7 +7722,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7374,7 +7735,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -7395,7 +7756,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7407,7 +7768,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7420,7 +7781,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -7453,7 +7814,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7465,7 +7826,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7478,7 +7839,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -7499,7 +7860,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7511,7 +7872,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7524,7 +7885,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -7563,7 +7924,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7575,7 +7936,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7588,7 +7949,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -7662,7 +8023,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7674,7 +8035,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7687,7 +8048,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -7748,7 +8109,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7760,7 +8121,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7773,7 +8134,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -7792,7 +8153,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7804,7 +8165,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7817,7 +8178,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -7836,7 +8197,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7848,7 +8209,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7861,7 +8222,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -7891,7 +8252,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7903,7 +8264,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7916,7 +8277,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -8019,7 +8380,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8031,7 +8392,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8044,7 +8405,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -8137,7 +8498,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8149,7 +8510,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8162,7 +8523,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *NodeState) GetId() string {
@@ -8404,7 +8765,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8416,7 +8777,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8429,7 +8790,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 type NodesResponse struct {
@@ -8441,7 +8802,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8453,7 +8814,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8466,7 +8827,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -8485,7 +8846,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8497,7 +8858,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8510,7 +8871,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *AddRequest) GetName() string {
@@ -8529,7 +8890,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8541,7 +8902,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8554,7 +8915,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -8573,7 +8934,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8585,7 +8946,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8598,7 +8959,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -8617,7 +8978,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8629,7 +8990,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8642,7 +9003,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -8661,7 +9022,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8673,7 +9034,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8686,7 +9047,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -8705,7 +9066,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8717,7 +9078,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8730,7 +9091,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -8749,7 +9110,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8761,7 +9122,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8774,7 +9135,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -8793,7 +9154,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8805,7 +9166,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8818,7 +9179,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -8837,7 +9198,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8849,7 +9210,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8862,7 +9223,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -8881,7 +9242,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8893,7 +9254,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8906,7 +9267,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -8927,7 +9288,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8939,7 +9300,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8952,7 +9313,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -8987,7 +9348,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8999,7 +9360,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9012,7 +9373,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -9045,7 +9406,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9057,7 +9418,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9070,7 +9431,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -9091,7 +9452,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9103,7 +9464,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9116,7 +9477,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -9148,7 +9509,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9160,7 +9521,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9173,7 +9534,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 type MembersResponse struct {
@@ -9191,7 +9552,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9203,7 +9564,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9216,7 +9577,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -9279,7 +9640,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9291,7 +9652,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9304,7 +9665,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -9341,7 +9702,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9353,7 +9714,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9366,7 +9727,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -9421,7 +9782,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9433,7 +9794,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9446,7 +9807,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -9523,7 +9884,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9535,7 +9896,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9548,7 +9909,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -9583,7 +9944,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9595,7 +9956,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9608,7 +9969,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -9644,7 +10005,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9656,7 +10017,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9669,7 +10030,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -9711,7 +10072,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9723,7 +10084,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9736,7 +10097,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -9776,7 +10137,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9788,7 +10149,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9801,7 +10162,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -9859,7 +10220,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9871,7 +10232,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9884,7 +10245,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -9931,7 +10292,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9943,7 +10304,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9956,7 +10317,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -9976,7 +10337,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9988,7 +10349,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10001,7 +10362,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -10027,7 +10388,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10039,7 +10400,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10052,7 +10413,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -10072,7 +10433,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10084,7 +10445,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10097,7 +10458,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -10123,7 +10484,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10135,7 +10496,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10148,7 +10509,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -10169,7 +10530,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10181,7 +10542,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10194,7 +10555,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -10226,7 +10587,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10238,7 +10599,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10251,7 +10612,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 type NodeStatusResponse struct {
@@ -10263,7 +10624,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10275,7 +10636,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10288,7 +10649,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -10313,7 +10674,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xcc\x11\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xb6\x12\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -10365,7 +10726,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04plan\x18N \x01(\v2\x17.raftboard.v1.PlanQueryH\x00R\x04plan\x126\n" +
 	"\aarchive\x18O \x01(\v2\x1a.raftboard.v1.ArchiveQueryH\x00R\aarchive\x120\n" +
 	"\x05desks\x18P \x01(\v2\x18.raftboard.v1.DesksQueryH\x00R\x05desks\x126\n" +
-	"\amembers\x18Z \x01(\v2\x1a.raftboard.v1.MembersQueryH\x00R\amembersB\a\n" +
+	"\amembers\x18Z \x01(\v2\x1a.raftboard.v1.MembersQueryH\x00R\amembers\x120\n" +
+	"\x05rules\x18d \x01(\v2\x18.raftboard.v1.RulesQueryH\x00R\x05rules\x126\n" +
+	"\aendings\x18e \x01(\v2\x1a.raftboard.v1.EndingsQueryH\x00R\aendingsB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -10404,7 +10767,23 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x02to\x18\b \x01(\tR\x02to\"&\n" +
 	"\n" +
 	"QueueQuery\x12\x18\n" +
-	"\apattern\x18\x01 \x01(\tR\apattern\"\x88\x01\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\"&\n" +
+	"\n" +
+	"RulesQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\":\n" +
+	"\vRulesAnswer\x12+\n" +
+	"\x05rules\x18\x01 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xd7\x01\n" +
+	"\aRuleRow\x121\n" +
+	"\x04rule\x18\x01 \x01(\v2\x1d.raftboard.board.v1.QueueRuleR\x04rule\x12;\n" +
+	"\x06counts\x18\x02 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x18\n" +
+	"\arunning\x18\x03 \x01(\rR\arunning\x12#\n" +
+	"\rrecent_grants\x18\x04 \x01(\rR\frecentGrants\x12\x1d\n" +
+	"\n" +
+	"holds_back\x18\x05 \x01(\tR\tholdsBack\"$\n" +
+	"\fEndingsQuery\x12\x14\n" +
+	"\x05loops\x18\x01 \x03(\tR\x05loops\"@\n" +
+	"\rEndingsAnswer\x12/\n" +
+	"\x05ended\x18\x01 \x03(\v2\x19.raftboard.board.v1.EndedR\x05ended\"\x88\x01\n" +
 	"\fResultsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
@@ -10506,7 +10885,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x88\x12\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xf4\x12\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -10557,7 +10936,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04plan\x18N \x01(\v2\x18.raftboard.v1.PlanAnswerH\x00R\x04plan\x127\n" +
 	"\aarchive\x18O \x01(\v2\x1b.raftboard.v1.ArchiveAnswerH\x00R\aarchive\x121\n" +
 	"\x05desks\x18P \x01(\v2\x19.raftboard.v1.DesksAnswerH\x00R\x05desks\x127\n" +
-	"\amembers\x18Z \x01(\v2\x1b.raftboard.v1.MembersAnswerH\x00R\amembersB\b\n" +
+	"\amembers\x18Z \x01(\v2\x1b.raftboard.v1.MembersAnswerH\x00R\amembers\x121\n" +
+	"\x05rules\x18d \x01(\v2\x19.raftboard.v1.RulesAnswerH\x00R\x05rules\x127\n" +
+	"\aendings\x18e \x01(\v2\x1b.raftboard.v1.EndingsAnswerH\x00R\aendingsB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -10597,7 +10978,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05marks\x18\x04 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\"R\n" +
 	"\fLeasesAnswer\x12.\n" +
 	"\x06leases\x18\x01 \x03(\v2\x16.raftboard.v1.LeaseRowR\x06leases\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xcb\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xfc\x02\n" +
 	"\bLeaseRow\x12/\n" +
 	"\x05lease\x18\x01 \x01(\v2\x19.raftboard.board.v1.LeaseR\x05lease\x12\"\n" +
 	"\rexpires_in_ms\x18\x02 \x01(\x03R\vexpiresInMs\x12 \n" +
@@ -10609,11 +10990,18 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"free_in_ms\x18\a \x01(\x03R\bfreeInMs\x12\x1d\n" +
 	"\n" +
-	"blocked_by\x18\b \x03(\tR\tblockedBy\"\x93\x01\n" +
+	"blocked_by\x18\b \x03(\tR\tblockedBy\x12\x1b\n" +
+	"\theld_back\x18\t \x01(\tR\bheldBack\x12\x12\n" +
+	"\x04rule\x18\n" +
+	" \x01(\tR\x04rule\"\xf3\x01\n" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
-	"\x06parked\x18\x03 \x03(\v2\x19.raftboard.board.v1.LeaseR\x06parked\"\xa5\x01\n" +
+	"\x06parked\x18\x03 \x03(\v2\x19.raftboard.board.v1.LeaseR\x06parked\x12\x12\n" +
+	"\x04open\x18\x04 \x01(\bR\x04open\x12\x1d\n" +
+	"\n" +
+	"for_others\x18\x05 \x01(\x04R\tforOthers\x12+\n" +
+	"\x05rules\x18\x06 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\"\xa5\x01\n" +
 	"\rResultsAnswer\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.v1.ItemResultR\x05items\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x1a\n" +
@@ -11172,7 +11560,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -11187,178 +11575,184 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*LeasesQuery)(nil),        // 10: raftboard.v1.LeasesQuery
 	(*EventsQuery)(nil),        // 11: raftboard.v1.EventsQuery
 	(*QueueQuery)(nil),         // 12: raftboard.v1.QueueQuery
-	(*ResultsQuery)(nil),       // 13: raftboard.v1.ResultsQuery
-	(*SearchQuery)(nil),        // 14: raftboard.v1.SearchQuery
-	(*SearchAnswer)(nil),       // 15: raftboard.v1.SearchAnswer
-	(*SearchRow)(nil),          // 16: raftboard.v1.SearchRow
-	(*DesksQuery)(nil),         // 17: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),        // 18: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),      // 19: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),         // 20: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),        // 21: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),          // 22: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),         // 23: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),       // 24: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),          // 25: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),           // 26: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),       // 27: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),          // 28: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),         // 29: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),     // 30: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),        // 31: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),        // 32: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),    // 33: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),   // 34: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),         // 35: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),       // 36: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),          // 37: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),      // 38: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),           // 39: raftboard.v1.ListItem
-	(*ListAnswer)(nil),         // 40: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),         // 41: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),       // 42: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),           // 43: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),        // 44: raftboard.v1.QueueAnswer
-	(*ResultsAnswer)(nil),      // 45: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),       // 46: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),         // 47: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),       // 48: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),     // 49: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),        // 50: raftboard.v1.StatsAnswer
-	(*Room)(nil),               // 51: raftboard.v1.Room
-	(*RoomUse)(nil),            // 52: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),         // 53: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 54: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 55: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 56: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 57: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 58: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 59: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 60: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 61: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 62: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 63: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 64: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 65: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 66: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 67: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 68: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 69: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 70: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 71: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 72: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 73: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 74: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 75: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 76: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 77: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 78: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 79: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 80: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 81: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 82: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 83: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 84: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 85: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 86: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 87: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 88: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 89: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 90: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 91: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),       // 92: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),          // 93: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 94: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 95: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 96: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 97: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 98: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 99: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 100: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 101: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 102: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 103: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 104: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 105: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 106: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 107: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 108: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 109: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 110: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 111: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 112: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 113: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 114: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 115: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 116: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 117: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 118: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 119: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 120: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 121: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 122: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 123: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 124: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 125: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 126: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 127: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 128: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 129: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 130: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 131: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 132: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 133: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 134: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 135: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 136: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 137: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 138: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 139: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 140: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 141: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 142: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 143: raftboard.board.v1.Kind
-	(*pb.Execution)(nil),       // 144: raftboard.board.v1.Execution
-	(*pb.Ended)(nil),           // 145: raftboard.board.v1.Ended
-	(*ProjectAnswer)(nil),      // 146: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 147: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 148: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 149: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 150: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 151: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 152: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 153: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 154: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 155: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 156: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 157: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 158: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 159: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 160: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),         // 161: raftboard.board.v1.ItemStatus
-	(*pb.NamespaceCounts)(nil), // 162: raftboard.board.v1.NamespaceCounts
-	(*pb.Event)(nil),           // 163: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 164: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 165: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 166: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 167: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 168: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 169: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 170: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 171: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 172: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 173: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 174: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 175: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 176: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 177: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 178: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 179: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 180: raftboard.board.v1.Actor
+	(*RulesQuery)(nil),         // 13: raftboard.v1.RulesQuery
+	(*RulesAnswer)(nil),        // 14: raftboard.v1.RulesAnswer
+	(*RuleRow)(nil),            // 15: raftboard.v1.RuleRow
+	(*EndingsQuery)(nil),       // 16: raftboard.v1.EndingsQuery
+	(*EndingsAnswer)(nil),      // 17: raftboard.v1.EndingsAnswer
+	(*ResultsQuery)(nil),       // 18: raftboard.v1.ResultsQuery
+	(*SearchQuery)(nil),        // 19: raftboard.v1.SearchQuery
+	(*SearchAnswer)(nil),       // 20: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),          // 21: raftboard.v1.SearchRow
+	(*DesksQuery)(nil),         // 22: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),        // 23: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),      // 24: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),         // 25: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),        // 26: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),          // 27: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),         // 28: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),       // 29: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),          // 30: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),           // 31: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),       // 32: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),          // 33: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),         // 34: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),     // 35: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),        // 36: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),        // 37: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),    // 38: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),   // 39: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),         // 40: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),       // 41: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),          // 42: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),      // 43: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),           // 44: raftboard.v1.ListItem
+	(*ListAnswer)(nil),         // 45: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),         // 46: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),       // 47: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),           // 48: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),        // 49: raftboard.v1.QueueAnswer
+	(*ResultsAnswer)(nil),      // 50: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),       // 51: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),         // 52: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),       // 53: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),     // 54: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),        // 55: raftboard.v1.StatsAnswer
+	(*Room)(nil),               // 56: raftboard.v1.Room
+	(*RoomUse)(nil),            // 57: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),         // 58: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),           // 59: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),         // 60: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),       // 61: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),           // 62: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),         // 63: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),      // 64: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),        // 65: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),           // 66: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),        // 67: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),    // 68: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),       // 69: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),       // 70: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),        // 71: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),      // 72: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),          // 73: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),             // 74: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),          // 75: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),         // 76: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),     // 77: raftboard.v1.SessionRequest
+	(*Cancel)(nil),             // 78: raftboard.v1.Cancel
+	(*SessionResponse)(nil),    // 79: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),            // 80: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),       // 81: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),      // 82: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),     // 83: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),    // 84: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),        // 85: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),        // 86: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),        // 87: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),         // 88: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),           // 89: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),      // 90: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),     // 91: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),       // 92: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),      // 93: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),          // 94: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),      // 95: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),     // 96: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),       // 97: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),          // 98: raftboard.v1.NodeState
+	(*NodesRequest)(nil),       // 99: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 100: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 101: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 102: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 103: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 104: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 105: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 106: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 107: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 108: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 109: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 110: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 111: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 112: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 113: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 114: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 115: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 116: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 117: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 118: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 119: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 120: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 121: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 122: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 123: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 124: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 125: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 126: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 127: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 128: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 129: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 130: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 131: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 132: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 133: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 134: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 135: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 136: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 137: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 138: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 139: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 140: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 141: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 142: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 143: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 144: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 145: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 146: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 147: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 148: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 149: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 150: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 151: raftboard.board.v1.Ended
+	(*pb.Execution)(nil),       // 152: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 153: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 154: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 155: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 156: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 157: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 158: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 159: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 160: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 161: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 162: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 163: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 164: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 165: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 166: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 167: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),         // 168: raftboard.board.v1.ItemStatus
+	(*pb.Event)(nil),           // 169: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 170: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 171: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 172: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 173: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 174: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 175: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 176: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 177: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 178: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 179: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 180: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 181: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 182: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 183: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 184: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 185: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 186: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	129, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	130, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	134, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	135, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -11367,244 +11761,253 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	9,   // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	10,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	11,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	19,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	20,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	21,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	28,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	22,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	23,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	24,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	27,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	26,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	25,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	24,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	25,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	26,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	33,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	27,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	28,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	29,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	32,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	31,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	30,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
 	12,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
-	13,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
-	14,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	29,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	32,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	30,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	31,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	35,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	33,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	131, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	132, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	133, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	134, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	135, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	136, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	137, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	138, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	139, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	140, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	17,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	141, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
-	142, // 41: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	143, // 42: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	16,  // 43: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	43,  // 44: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	144, // 45: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	130, // 46: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 47: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	145, // 48: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	37,  // 49: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	38,  // 50: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	40,  // 51: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	41,  // 52: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	42,  // 53: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	48,  // 54: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	49,  // 55: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	50,  // 56: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	56,  // 57: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	71,  // 58: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	58,  // 59: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	60,  // 60: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	59,  // 61: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	67,  // 62: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	68,  // 63: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	55,  // 64: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	44,  // 65: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	45,  // 66: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	15,  // 67: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	62,  // 68: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	65,  // 69: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	63,  // 70: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	64,  // 71: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	66,  // 72: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	34,  // 73: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	146, // 74: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	147, // 75: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	148, // 76: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	149, // 77: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	150, // 78: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	151, // 79: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	152, // 80: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	153, // 81: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	154, // 82: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	155, // 83: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	18,  // 84: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	156, // 85: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	157, // 86: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	158, // 87: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	159, // 88: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	160, // 89: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	157, // 90: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	160, // 91: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	39,  // 92: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	157, // 93: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	158, // 94: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	160, // 95: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	43,  // 96: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	158, // 97: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	161, // 98: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	162, // 99: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	158, // 100: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	47,  // 101: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	46,  // 102: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	161, // 103: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	163, // 104: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	164, // 105: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	162, // 106: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	165, // 107: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	51,  // 108: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	166, // 109: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	162, // 110: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	163, // 111: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	167, // 112: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	53,  // 113: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	52,  // 114: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	168, // 115: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	159, // 116: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	169, // 117: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 118: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	157, // 119: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	157, // 120: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	54,  // 121: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	57,  // 122: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	170, // 123: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	160, // 124: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	157, // 125: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	160, // 126: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	61,  // 127: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	70,  // 128: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	157, // 129: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	171, // 130: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	172, // 131: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	173, // 132: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	174, // 133: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	62,  // 134: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	175, // 135: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	70,  // 136: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	69,  // 137: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	168, // 138: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	176, // 139: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	177, // 140: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	158, // 141: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 142: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 143: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	73,  // 144: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	72,  // 145: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 146: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	36,  // 147: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	75,  // 148: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	74,  // 149: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 150: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	143, // 151: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	80,  // 152: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	157, // 153: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	81,  // 154: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	82,  // 155: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	84,  // 156: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	130, // 157: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	76,  // 158: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	77,  // 159: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	83,  // 160: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	163, // 161: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	157, // 162: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	87,  // 163: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	88,  // 164: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	89,  // 165: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	178, // 166: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	170, // 167: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	93,  // 168: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 169: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	57,  // 170: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	92,  // 171: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	93,  // 172: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 173: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	92,  // 174: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 175: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	179, // 176: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	180, // 177: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	179, // 178: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	112, // 179: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	179, // 180: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 181: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	179, // 182: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	112, // 183: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	179, // 184: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	179, // 185: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	112, // 186: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	179, // 187: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	129, // 188: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	119, // 189: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	130, // 190: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 191: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	120, // 192: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	130, // 193: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	93,  // 194: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	72,  // 195: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 196: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 197: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	76,  // 198: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	78,  // 199: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	85,  // 200: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	90,  // 201: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	94,  // 202: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	96,  // 203: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	98,  // 204: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	100, // 205: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	102, // 206: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	104, // 207: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	106, // 208: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	108, // 209: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	110, // 210: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	113, // 211: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	115, // 212: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	117, // 213: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	119, // 214: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	121, // 215: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	123, // 216: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	127, // 217: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	125, // 218: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	74,  // 219: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 220: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	36,  // 221: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	77,  // 222: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	79,  // 223: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	86,  // 224: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	91,  // 225: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	95,  // 226: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	97,  // 227: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	99,  // 228: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	101, // 229: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	103, // 230: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	105, // 231: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	107, // 232: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	109, // 233: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	111, // 234: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	114, // 235: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	116, // 236: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	118, // 237: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	120, // 238: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	122, // 239: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	124, // 240: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	128, // 241: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	126, // 242: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	219, // [219:243] is the sub-list for method output_type
-	195, // [195:219] is the sub-list for method input_type
-	195, // [195:195] is the sub-list for extension type_name
-	195, // [195:195] is the sub-list for extension extendee
-	0,   // [0:195] is the sub-list for field type_name
+	18,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
+	19,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
+	34,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	37,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	35,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	36,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	40,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	38,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	136, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	137, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	138, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	139, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	140, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	141, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	142, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	143, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	144, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	145, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	22,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	146, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	13,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
+	16,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
+	147, // 43: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	148, // 44: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	15,  // 45: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	149, // 46: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	150, // 47: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	151, // 48: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	21,  // 49: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	48,  // 50: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	152, // 51: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	135, // 52: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 53: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	151, // 54: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	42,  // 55: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	43,  // 56: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	45,  // 57: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	46,  // 58: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	47,  // 59: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	53,  // 60: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	54,  // 61: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	55,  // 62: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	61,  // 63: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	76,  // 64: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	63,  // 65: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	65,  // 66: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	64,  // 67: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	72,  // 68: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	73,  // 69: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	60,  // 70: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	49,  // 71: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	50,  // 72: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	20,  // 73: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	67,  // 74: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	70,  // 75: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	68,  // 76: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	69,  // 77: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	71,  // 78: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	39,  // 79: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	153, // 80: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	154, // 81: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	155, // 82: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	156, // 83: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	157, // 84: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	158, // 85: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	159, // 86: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	160, // 87: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	161, // 88: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	162, // 89: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	23,  // 90: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	163, // 91: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 92: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 93: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	164, // 94: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	165, // 95: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	166, // 96: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	167, // 97: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	164, // 98: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	167, // 99: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	44,  // 100: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	164, // 101: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	165, // 102: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	167, // 103: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	48,  // 104: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	165, // 105: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	168, // 106: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	150, // 107: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	165, // 108: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 109: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	52,  // 110: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	51,  // 111: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	168, // 112: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	169, // 113: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	170, // 114: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	150, // 115: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	171, // 116: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	56,  // 117: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	172, // 118: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	150, // 119: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	169, // 120: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	173, // 121: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	58,  // 122: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	57,  // 123: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	174, // 124: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	166, // 125: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	175, // 126: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 127: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	164, // 128: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	164, // 129: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	59,  // 130: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	62,  // 131: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	176, // 132: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	167, // 133: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	164, // 134: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	167, // 135: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	66,  // 136: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	75,  // 137: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	164, // 138: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	177, // 139: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	178, // 140: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	179, // 141: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	180, // 142: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	67,  // 143: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	181, // 144: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	75,  // 145: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	74,  // 146: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	174, // 147: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	182, // 148: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	183, // 149: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	165, // 150: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 151: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 152: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	78,  // 153: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	77,  // 154: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 155: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	41,  // 156: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	80,  // 157: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	79,  // 158: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 159: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	148, // 160: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	85,  // 161: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	164, // 162: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	86,  // 163: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	87,  // 164: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	89,  // 165: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	135, // 166: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	81,  // 167: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	82,  // 168: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	88,  // 169: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	169, // 170: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	164, // 171: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	92,  // 172: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	93,  // 173: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	94,  // 174: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	184, // 175: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	176, // 176: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	98,  // 177: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 178: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	62,  // 179: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	97,  // 180: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	98,  // 181: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 182: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	97,  // 183: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 184: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	185, // 185: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	186, // 186: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	185, // 187: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	117, // 188: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	185, // 189: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 190: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	185, // 191: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	117, // 192: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	185, // 193: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	185, // 194: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	117, // 195: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	185, // 196: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	134, // 197: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	124, // 198: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	135, // 199: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 200: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	125, // 201: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	135, // 202: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	98,  // 203: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	77,  // 204: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 205: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 206: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	81,  // 207: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	83,  // 208: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	90,  // 209: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	95,  // 210: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	99,  // 211: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	101, // 212: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	103, // 213: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	105, // 214: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	107, // 215: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	109, // 216: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	111, // 217: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	113, // 218: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	115, // 219: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	118, // 220: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	120, // 221: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	122, // 222: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	124, // 223: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	126, // 224: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	128, // 225: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	132, // 226: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	130, // 227: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	79,  // 228: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 229: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	41,  // 230: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	82,  // 231: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	84,  // 232: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	91,  // 233: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	96,  // 234: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	100, // 235: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	102, // 236: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	104, // 237: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	106, // 238: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	108, // 239: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	110, // 240: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	112, // 241: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	114, // 242: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	116, // 243: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	119, // 244: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	121, // 245: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	123, // 246: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	125, // 247: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	127, // 248: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	129, // 249: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	133, // 250: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	131, // 251: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	228, // [228:252] is the sub-list for method output_type
+	204, // [204:228] is the sub-list for method input_type
+	204, // [204:204] is the sub-list for extension type_name
+	204, // [204:204] is the sub-list for extension extendee
+	0,   // [0:204] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -11652,9 +12055,11 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Archive)(nil),
 		(*ReadRequest_Desks)(nil),
 		(*ReadRequest_Members)(nil),
+		(*ReadRequest_Rules)(nil),
+		(*ReadRequest_Endings)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[34].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[39].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -11692,24 +12097,26 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Archive)(nil),
 		(*ReadResponse_Desks)(nil),
 		(*ReadResponse_Members)(nil),
+		(*ReadResponse_Rules)(nil),
+		(*ReadResponse_Endings)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[49].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[70].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[54].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[75].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[72].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[77].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[79].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[75].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[80].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -11717,19 +12124,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[84].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[89].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[104].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[109].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   127,
+			NumMessages:   132,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -1,0 +1,23 @@
+package client
+
+import (
+	"context"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// SetQueue changes the rule of a pattern: it pauses or resumes its items, limits how many run at once or start
+// within a time, or says that more of them are coming. The fields that op leaves out stay as they are.
+// Result.Tally.Changed is 0 if the rule was like that already.
+//
+// The caller must be an orchestrator or an operator, and the cluster must be at feature level 3.
+func (w writes) SetQueue(ctx context.Context, op *boardpb.QueueSet) (*boardpb.Result, error) {
+	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})
+}
+
+// Rules lists the rules whose patterns overlap a pattern, with the counts of their items. "" lists all.
+func (b *Board) Rules(ctx context.Context, pattern string, opts ReadOptions) (*wirepb.RulesAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Rules{Rules: &wirepb.RulesQuery{Pattern: pattern}}})
+	return resp.GetRules(), at, err
+}

@@ -1,0 +1,139 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// maxSelectedKeys is how many keys one command may name.
+const maxSelectedKeys = 1024
+
+// Selection names the items that Cancel, Retry or Edit changes.
+type Selection struct {
+	// Pattern passes over the items that cannot be changed, and Steered counts them. A single key is refused instead.
+	Pattern string
+	// Keys stand instead of a pattern. For Retry, put prerequisites before the items that need them.
+	Keys []string
+	// Statuses replaces the statuses that the operation takes by default.
+	Statuses []boardpb.ItemStatus
+	// UpToRev leaves out the items that changed after this rev, such as that of a listing.
+	UpToRev uint64
+	// DryRun only counts.
+	DryRun bool
+	// Progress gets the totals after each step.
+	Progress func(Steered)
+}
+
+// Steered counts what Cancel, Retry or Edit did, or would do.
+type Steered struct {
+	Changed    uint64 // selected items
+	Dependents uint64 // other items that Cancel cancelled with them
+	Held       uint64 // leases that Cancel ended, or items that Edit left alone because they are held
+	Forbidden  uint64 // items that the caller may not change
+	Skipped    uint64 // items that Retry left alone, because they have lost their input or would wait for themselves
+}
+
+// CancelOptions are the options of Cancel.
+type CancelOptions struct {
+	Reason     string
+	Dependents bool // also cancel the items that need a cancelled one, directly or through others
+}
+
+// Cancel withdraws the selected items that are not done. A holder loses its lease in the same commit, so
+// it can hand in no result.
+//
+// Cancel, Retry and Edit work in bounded steps, so other writes go on meanwhile. After an error, Steered counts
+// the steps that were acknowledged, and a second call does the rest. An orchestrator or an operator may change
+// any item, and others only the items that they posted. The cluster must be at feature level 3.
+func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
+	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
+		op := &boardpb.CancelItems{Items: s, Reason: opts.Reason, Dependents: opts.Dependents}
+		return &boardpb.Command{Op: &boardpb.Command_CancelItems{CancelItems: op}}
+	})
+}
+
+// RetryOptions are the options of Retry.
+type RetryOptions struct {
+	Note string // for the next claimant
+}
+
+// Retry puts the selected parked items back into the queue with all their attempts, prerequisites first.
+// Selection.Statuses can also name cancelled and done items, and delayed ones, whose delay then ends.
+// It works as [Board.Cancel] does.
+func (b *Board) Retry(ctx context.Context, items Selection, opts RetryOptions) (Steered, error) {
+	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
+		return &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: &boardpb.RetryItems{Items: s, Note: opts.Note}}}
+	})
+}
+
+// Changes are what Edit changes. A nil field stays as it is.
+type Changes struct {
+	Priority *uint32
+	Delay    *time.Duration // from now; 0 ends a delay
+	Needs    *[]string      // replaces the list
+	After    *[]string      // replaces the list
+	Assignee *string        // "" lets anybody claim the item
+	Value    []byte         // the new input, as JSON
+	Reason   string
+}
+
+// Edit changes the selected items that nobody holds. A pattern takes ready, delayed, blocked and parked items
+// by default. A change that would make an item wait for itself is refused before any item changes.
+// It works as [Board.Cancel] does.
+func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Steered, error) {
+	command := func(s *boardpb.Selection) *boardpb.Command {
+		op := &boardpb.EditItems{Items: s, Reason: changes.Reason, Priority: changes.Priority, Assignee: changes.Assignee,
+			Value: changes.Value, Needs: keyList(changes.Needs), After: keyList(changes.After)}
+		if changes.Delay != nil {
+			op.DelayMs = new(changes.Delay.Milliseconds())
+		}
+		return &boardpb.Command{Op: &boardpb.Command_EditItems{EditItems: op}}
+	}
+	// A dry run finds the cycle that only a later step would meet.
+	if rewires := changes.Needs != nil || changes.After != nil; rewires && !items.DryRun {
+		trial := items
+		trial.DryRun, trial.Progress = true, nil
+		if _, err := b.steer(WithIdempotencyKey(ctx, ""), trial, command); err != nil {
+			return Steered{}, err
+		}
+	}
+	return b.steer(ctx, items, command)
+}
+
+func keyList(keys *[]string) *boardpb.KeyList {
+	if keys == nil {
+		return nil
+	}
+	return &boardpb.KeyList{Keys: *keys}
+}
+
+// steer sends the steps of one operation. The caller's idempotency key identifies the first one.
+func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
+	from, upToRev := "", items.UpToRev
+	for rest := items.Keys; ; {
+		part := rest[:min(len(rest), maxSelectedKeys)]
+		res, err := requireOK(b.Do(ctx, command(&boardpb.Selection{Pattern: items.Pattern, Keys: slices.Compact(slices.Sorted(slices.Values(part))),
+			Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun})))
+		if err != nil {
+			return total, err
+		}
+		tally := res.GetTally()
+		total.Changed += tally.GetChanged()
+		total.Dependents += tally.GetDependents()
+		total.Held += tally.GetHeld()
+		total.Forbidden += tally.GetForbidden()
+		total.Skipped += tally.GetSkipped()
+		if items.Progress != nil {
+			items.Progress(total)
+		}
+		ctx, from, upToRev = WithIdempotencyKey(ctx, ""), res.GetKey(), res.GetVersion()
+		if from == "" {
+			if rest = rest[len(part):]; len(rest) == 0 {
+				return total, nil
+			}
+		}
+	}
+}
