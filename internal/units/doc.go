@@ -1,2 +1,2 @@
-// Package units reads and shows sizes and durations, in the same way for settings, files and flags.
+// Package units reads and shows sizes, durations and rates, in the same way for settings, files and flags.
 package units
