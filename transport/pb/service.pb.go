@@ -353,6 +353,11 @@ type ReadRequest struct {
 	//	*ReadRequest_Members
 	//	*ReadRequest_Rules
 	//	*ReadRequest_Endings
+	//	*ReadRequest_Failures
+	//	*ReadRequest_Graph
+	//	*ReadRequest_Workers
+	//	*ReadRequest_Activity
+	//	*ReadRequest_Forecast
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -802,6 +807,51 @@ func (x *ReadRequest) GetEndings() *EndingsQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetFailures() *FailuresQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Failures); ok {
+			return x.Failures
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetGraph() *GraphQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Graph); ok {
+			return x.Graph
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetWorkers() *WorkersQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Workers); ok {
+			return x.Workers
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetActivity() *ActivityQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Activity); ok {
+			return x.Activity
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetForecast() *ForecastQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Forecast); ok {
+			return x.Forecast
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -962,6 +1012,26 @@ type ReadRequest_Endings struct {
 	Endings *EndingsQuery `protobuf:"bytes,101,opt,name=endings,proto3,oneof"`
 }
 
+type ReadRequest_Failures struct {
+	Failures *FailuresQuery `protobuf:"bytes,110,opt,name=failures,proto3,oneof"`
+}
+
+type ReadRequest_Graph struct {
+	Graph *GraphQuery `protobuf:"bytes,111,opt,name=graph,proto3,oneof"`
+}
+
+type ReadRequest_Workers struct {
+	Workers *WorkersQuery `protobuf:"bytes,112,opt,name=workers,proto3,oneof"`
+}
+
+type ReadRequest_Activity struct {
+	Activity *ActivityQuery `protobuf:"bytes,113,opt,name=activity,proto3,oneof"`
+}
+
+type ReadRequest_Forecast struct {
+	Forecast *ForecastQuery `protobuf:"bytes,114,opt,name=forecast,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1039,6 +1109,16 @@ func (*ReadRequest_Members) isReadRequest_Query() {}
 func (*ReadRequest_Rules) isReadRequest_Query() {}
 
 func (*ReadRequest_Endings) isReadRequest_Query() {}
+
+func (*ReadRequest_Failures) isReadRequest_Query() {}
+
+func (*ReadRequest_Graph) isReadRequest_Query() {}
+
+func (*ReadRequest_Workers) isReadRequest_Query() {}
+
+func (*ReadRequest_Activity) isReadRequest_Query() {}
+
+func (*ReadRequest_Forecast) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1867,6 +1947,8 @@ type SearchQuery struct {
 	OldestFirst   bool                   `protobuf:"varint,6,opt,name=oldest_first,json=oldestFirst,proto3" json:"oldest_first,omitempty"` // with a status: one page of the items that were claimed longest ago
 	Limit         uint32                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`                                // 200, at most 1000
 	After         string                 `protobuf:"bytes,8,opt,name=after,proto3" json:"after,omitempty"`
+	Previews      bool                   `protobuf:"varint,9,opt,name=previews,proto3" json:"previews,omitempty"` // add the fields of SearchRow from input on; the board records a read of each result and value
+	Failure       string                 `protobuf:"bytes,10,opt,name=failure,proto3" json:"failure,omitempty"`   // only the items of the FailureGroup with this id
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1957,6 +2039,301 @@ func (x *SearchQuery) GetAfter() string {
 	return ""
 }
 
+func (x *SearchQuery) GetPreviews() bool {
+	if x != nil {
+		return x.Previews
+	}
+	return false
+}
+
+func (x *SearchQuery) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+// FailuresQuery asks why items have failed: the parked ones, and those that are or will be tried again.
+type FailuresQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // "" is all
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`    // groups: 20, at most 100
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailuresQuery) Reset() {
+	*x = FailuresQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailuresQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailuresQuery) ProtoMessage() {}
+
+func (x *FailuresQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailuresQuery.ProtoReflect.Descriptor instead.
+func (*FailuresQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *FailuresQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *FailuresQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// GraphQuery asks for the items that one item waits for, and for the unfinished items that wait for it.
+type GraphQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Depth         uint32                 `protobuf:"varint,2,opt,name=depth,proto3" json:"depth,omitempty"` // levels each way: 2, at most 8
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"` // nodes each way: 25, at most 200
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GraphQuery) Reset() {
+	*x = GraphQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GraphQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GraphQuery) ProtoMessage() {}
+
+func (x *GraphQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GraphQuery.ProtoReflect.Descriptor instead.
+func (*GraphQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *GraphQuery) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *GraphQuery) GetDepth() uint32 {
+	if x != nil {
+		return x.Depth
+	}
+	return 0
+}
+
+func (x *GraphQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// WorkersQuery asks who holds items, waits for some or has worked on some lately.
+type WorkersQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                    // "" is all
+	WindowMs      int64                  `protobuf:"varint,2,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"` // 10 minutes; from 1 second to 7 days
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                       // workers: 100, at most 1000
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkersQuery) Reset() {
+	*x = WorkersQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkersQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkersQuery) ProtoMessage() {}
+
+func (x *WorkersQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkersQuery.ProtoReflect.Descriptor instead.
+func (*WorkersQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *WorkersQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *WorkersQuery) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *WorkersQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// ActivityQuery asks for a time series of what happened to items, from the events that the board still has.
+type ActivityQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`                    // "" is all
+	WindowMs      int64                  `protobuf:"varint,2,opt,name=window_ms,json=windowMs,proto3" json:"window_ms,omitempty"` // as in WorkersQuery
+	Points        uint32                 `protobuf:"varint,3,opt,name=points,proto3" json:"points,omitempty"`                     // the window is cut into so many steps: 120, at most 1000
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityQuery) Reset() {
+	*x = ActivityQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityQuery) ProtoMessage() {}
+
+func (x *ActivityQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityQuery.ProtoReflect.Descriptor instead.
+func (*ActivityQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ActivityQuery) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ActivityQuery) GetWindowMs() int64 {
+	if x != nil {
+		return x.WindowMs
+	}
+	return 0
+}
+
+func (x *ActivityQuery) GetPoints() uint32 {
+	if x != nil {
+		return x.Points
+	}
+	return 0
+}
+
+// ForecastQuery asks how long the items of each pattern will still take.
+type ForecastQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Patterns      []string               `protobuf:"bytes,1,rep,name=patterns,proto3" json:"patterns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForecastQuery) Reset() {
+	*x = ForecastQuery{}
+	mi := &file_transport_pb_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForecastQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForecastQuery) ProtoMessage() {}
+
+func (x *ForecastQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForecastQuery.ProtoReflect.Descriptor instead.
+func (*ForecastQuery) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *ForecastQuery) GetPatterns() []string {
+	if x != nil {
+		return x.Patterns
+	}
+	return nil
+}
+
 type SearchAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*SearchRow           `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`
@@ -1968,7 +2345,7 @@ type SearchAnswer struct {
 
 func (x *SearchAnswer) Reset() {
 	*x = SearchAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2357,7 @@ func (x *SearchAnswer) String() string {
 func (*SearchAnswer) ProtoMessage() {}
 
 func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[18]
+	mi := &file_transport_pb_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2370,7 @@ func (x *SearchAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchAnswer.ProtoReflect.Descriptor instead.
 func (*SearchAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{18}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SearchAnswer) GetRows() []*SearchRow {
@@ -2026,13 +2403,17 @@ type SearchRow struct {
 	Summary       string                 `protobuf:"bytes,5,opt,name=summary,proto3" json:"summary,omitempty"`
 	Lease         *LeaseRow              `protobuf:"bytes,6,opt,name=lease,proto3" json:"lease,omitempty"`
 	Stalled       bool                   `protobuf:"varint,7,opt,name=stalled,proto3" json:"stalled,omitempty"` // it is held, and less than half of the lease is left
+	Input         *Preview               `protobuf:"bytes,8,opt,name=input,proto3" json:"input,omitempty"`      // of an item
+	Result        *Preview               `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`    // of a done item
+	Error         *Preview               `protobuf:"bytes,10,opt,name=error,proto3" json:"error,omitempty"`     // why the last attempt at an unfinished item failed, or why it was cancelled
+	Value         *Preview               `protobuf:"bytes,11,opt,name=value,proto3" json:"value,omitempty"`     // of a key that is no item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SearchRow) Reset() {
 	*x = SearchRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +2425,7 @@ func (x *SearchRow) String() string {
 func (*SearchRow) ProtoMessage() {}
 
 func (x *SearchRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[19]
+	mi := &file_transport_pb_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +2438,7 @@ func (x *SearchRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRow.ProtoReflect.Descriptor instead.
 func (*SearchRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{19}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SearchRow) GetKey() string {
@@ -2109,6 +2490,982 @@ func (x *SearchRow) GetStalled() bool {
 	return false
 }
 
+func (x *SearchRow) GetInput() *Preview {
+	if x != nil {
+		return x.Input
+	}
+	return nil
+}
+
+func (x *SearchRow) GetResult() *Preview {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *SearchRow) GetError() *Preview {
+	if x != nil {
+		return x.Error
+	}
+	return nil
+}
+
+func (x *SearchRow) GetValue() *Preview {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+// Preview is the start of a value's JSON, or the end of an error. It was stored by another: show it fenced.
+type Preview struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`    // at most 240 bytes
+	Bytes         uint64                 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"` // of the whole
+	Truncated     bool                   `protobuf:"varint,3,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	Ref           string                 `protobuf:"bytes,4,opt,name=ref,proto3" json:"ref,omitempty"`            // of a value: key@version
+	Gone          bool                   `protobuf:"varint,5,opt,name=gone,proto3" json:"gone,omitempty"`         // the board no longer has that version
+	Withheld      bool                   `protobuf:"varint,6,opt,name=withheld,proto3" json:"withheld,omitempty"` // it is stored under a key that the caller's credential does not reach
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Preview) Reset() {
+	*x = Preview{}
+	mi := &file_transport_pb_service_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Preview) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Preview) ProtoMessage() {}
+
+func (x *Preview) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Preview.ProtoReflect.Descriptor instead.
+func (*Preview) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *Preview) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Preview) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Preview) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+func (x *Preview) GetRef() string {
+	if x != nil {
+		return x.Ref
+	}
+	return ""
+}
+
+func (x *Preview) GetGone() bool {
+	if x != nil {
+		return x.Gone
+	}
+	return false
+}
+
+func (x *Preview) GetWithheld() bool {
+	if x != nil {
+		return x.Withheld
+	}
+	return false
+}
+
+type FailuresAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Groups        []*FailureGroup        `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`  // the largest first
+	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`   // failed items, including those of the groups that are left out
+	Parked        uint64                 `protobuf:"varint,3,opt,name=parked,proto3" json:"parked,omitempty"` // those of total that are parked
+	Others        uint64                 `protobuf:"varint,4,opt,name=others,proto3" json:"others,omitempty"` // those of total that are in none of the groups above
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailuresAnswer) Reset() {
+	*x = FailuresAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailuresAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailuresAnswer) ProtoMessage() {}
+
+func (x *FailuresAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailuresAnswer.ProtoReflect.Descriptor instead.
+func (*FailuresAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *FailuresAnswer) GetGroups() []*FailureGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *FailuresAnswer) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *FailuresAnswer) GetParked() uint64 {
+	if x != nil {
+		return x.Parked
+	}
+	return 0
+}
+
+func (x *FailuresAnswer) GetOthers() uint64 {
+	if x != nil {
+		return x.Others
+	}
+	return 0
+}
+
+// FailureGroup is the items whose reasons differ only in numbers, ids and their own keys.
+type FailureGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`         // for SearchQuery.failure
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // what they share, with <n>, <id> and <key> for what varies
+	Count         uint64                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Parked        uint64                 `protobuf:"varint,4,opt,name=parked,proto3" json:"parked,omitempty"`
+	ExampleKey    string                 `protobuf:"bytes,5,opt,name=example_key,json=exampleKey,proto3" json:"example_key,omitempty"`          // the item that failed last
+	ExampleReason string                 `protobuf:"bytes,6,opt,name=example_reason,json=exampleReason,proto3" json:"example_reason,omitempty"` // in full
+	NewestWallMs  int64                  `protobuf:"varint,7,opt,name=newest_wall_ms,json=newestWallMs,proto3" json:"newest_wall_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FailureGroup) Reset() {
+	*x = FailureGroup{}
+	mi := &file_transport_pb_service_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FailureGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FailureGroup) ProtoMessage() {}
+
+func (x *FailureGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FailureGroup.ProtoReflect.Descriptor instead.
+func (*FailureGroup) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *FailureGroup) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FailureGroup) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *FailureGroup) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *FailureGroup) GetParked() uint64 {
+	if x != nil {
+		return x.Parked
+	}
+	return 0
+}
+
+func (x *FailureGroup) GetExampleKey() string {
+	if x != nil {
+		return x.ExampleKey
+	}
+	return ""
+}
+
+func (x *FailureGroup) GetExampleReason() string {
+	if x != nil {
+		return x.ExampleReason
+	}
+	return ""
+}
+
+func (x *FailureGroup) GetNewestWallMs() int64 {
+	if x != nil {
+		return x.NewestWallMs
+	}
+	return 0
+}
+
+type GraphAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Nodes         []*GraphNode           `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"` // the item that was asked for comes first
+	Edges         []*GraphEdge           `protobuf:"bytes,2,rep,name=edges,proto3" json:"edges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GraphAnswer) Reset() {
+	*x = GraphAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GraphAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GraphAnswer) ProtoMessage() {}
+
+func (x *GraphAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GraphAnswer.ProtoReflect.Descriptor instead.
+func (*GraphAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *GraphAnswer) GetNodes() []*GraphNode {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *GraphAnswer) GetEdges() []*GraphEdge {
+	if x != nil {
+		return x.Edges
+	}
+	return nil
+}
+
+type GraphNode struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Key               string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                                           // or a pattern, which has counts instead of a status
+	Level             int32                  `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`                                      // the distance from the first node; prerequisites are below 0
+	Status            pb.ItemStatus          `protobuf:"varint,3,opt,name=status,proto3,enum=raftboard.board.v1.ItemStatus" json:"status,omitempty"` // none: the item has been removed
+	Counts            *pb.NamespaceCounts    `protobuf:"bytes,4,opt,name=counts,proto3" json:"counts,omitempty"`
+	MorePrerequisites uint64                 `protobuf:"varint,5,opt,name=more_prerequisites,json=morePrerequisites,proto3" json:"more_prerequisites,omitempty"` // direct ones that are left out, at level 0 and below
+	MoreDependents    uint64                 `protobuf:"varint,6,opt,name=more_dependents,json=moreDependents,proto3" json:"more_dependents,omitempty"`          // the same, at level 0 and above
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *GraphNode) Reset() {
+	*x = GraphNode{}
+	mi := &file_transport_pb_service_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GraphNode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GraphNode) ProtoMessage() {}
+
+func (x *GraphNode) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GraphNode.ProtoReflect.Descriptor instead.
+func (*GraphNode) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *GraphNode) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *GraphNode) GetLevel() int32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *GraphNode) GetStatus() pb.ItemStatus {
+	if x != nil {
+		return x.Status
+	}
+	return pb.ItemStatus(0)
+}
+
+func (x *GraphNode) GetCounts() *pb.NamespaceCounts {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *GraphNode) GetMorePrerequisites() uint64 {
+	if x != nil {
+		return x.MorePrerequisites
+	}
+	return 0
+}
+
+func (x *GraphNode) GetMoreDependents() uint64 {
+	if x != nil {
+		return x.MoreDependents
+	}
+	return 0
+}
+
+// GraphEdge says that the node to waits for the node from.
+type GraphEdge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	After         bool                   `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"` // it only has to end; otherwise it has to be done
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GraphEdge) Reset() {
+	*x = GraphEdge{}
+	mi := &file_transport_pb_service_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GraphEdge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GraphEdge) ProtoMessage() {}
+
+func (x *GraphEdge) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GraphEdge.ProtoReflect.Descriptor instead.
+func (*GraphEdge) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *GraphEdge) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *GraphEdge) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *GraphEdge) GetAfter() bool {
+	if x != nil {
+		return x.After
+	}
+	return false
+}
+
+type WorkersAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Workers       []*WorkerRow           `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"` // by name; if there are too many, those that were seen last
+	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	FromWallMs    int64                  `protobuf:"varint,3,opt,name=from_wall_ms,json=fromWallMs,proto3" json:"from_wall_ms,omitempty"` // the start of the window, or the later time from which the board has all events
+	NowWallMs     int64                  `protobuf:"varint,4,opt,name=now_wall_ms,json=nowWallMs,proto3" json:"now_wall_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkersAnswer) Reset() {
+	*x = WorkersAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkersAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkersAnswer) ProtoMessage() {}
+
+func (x *WorkersAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkersAnswer.ProtoReflect.Descriptor instead.
+func (*WorkersAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *WorkersAnswer) GetWorkers() []*WorkerRow {
+	if x != nil {
+		return x.Workers
+	}
+	return nil
+}
+
+func (x *WorkersAnswer) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *WorkersAnswer) GetFromWallMs() int64 {
+	if x != nil {
+		return x.FromWallMs
+	}
+	return 0
+}
+
+func (x *WorkersAnswer) GetNowWallMs() int64 {
+	if x != nil {
+		return x.NowWallMs
+	}
+	return 0
+}
+
+type WorkerRow struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Held            uint64                 `protobuf:"varint,2,opt,name=held,proto3" json:"held,omitempty"`
+	Waiting         uint64                 `protobuf:"varint,3,opt,name=waiting,proto3" json:"waiting,omitempty"`                       // its claims that wait for an item
+	Done            uint64                 `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`                             // in the window
+	Failed          uint64                 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"`                         // attempts in the window that failed, ran out of time or expired
+	PerSecond       float64                `protobuf:"fixed64,6,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"` // done, since its first event in the window
+	LastSeenWallMs  int64                  `protobuf:"varint,7,opt,name=last_seen_wall_ms,json=lastSeenWallMs,proto3" json:"last_seen_wall_ms,omitempty"`
+	LastErrorKey    string                 `protobuf:"bytes,8,opt,name=last_error_key,json=lastErrorKey,proto3" json:"last_error_key,omitempty"`
+	LastErrorWallMs int64                  `protobuf:"varint,9,opt,name=last_error_wall_ms,json=lastErrorWallMs,proto3" json:"last_error_wall_ms,omitempty"`
+	LastError       *Preview               `protobuf:"bytes,10,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *WorkerRow) Reset() {
+	*x = WorkerRow{}
+	mi := &file_transport_pb_service_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerRow) ProtoMessage() {}
+
+func (x *WorkerRow) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerRow.ProtoReflect.Descriptor instead.
+func (*WorkerRow) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *WorkerRow) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WorkerRow) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetDone() uint64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetPerSecond() float64 {
+	if x != nil {
+		return x.PerSecond
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetLastSeenWallMs() int64 {
+	if x != nil {
+		return x.LastSeenWallMs
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetLastErrorKey() string {
+	if x != nil {
+		return x.LastErrorKey
+	}
+	return ""
+}
+
+func (x *WorkerRow) GetLastErrorWallMs() int64 {
+	if x != nil {
+		return x.LastErrorWallMs
+	}
+	return 0
+}
+
+func (x *WorkerRow) GetLastError() *Preview {
+	if x != nil {
+		return x.LastError
+	}
+	return nil
+}
+
+type ActivityAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Points        []*ActivityPoint       `protobuf:"bytes,1,rep,name=points,proto3" json:"points,omitempty"`                              // oldest first, without gaps
+	FromWallMs    int64                  `protobuf:"varint,2,opt,name=from_wall_ms,json=fromWallMs,proto3" json:"from_wall_ms,omitempty"` // as in WorkersAnswer
+	NowWallMs     int64                  `protobuf:"varint,3,opt,name=now_wall_ms,json=nowWallMs,proto3" json:"now_wall_ms,omitempty"`
+	StepMs        int64                  `protobuf:"varint,4,opt,name=step_ms,json=stepMs,proto3" json:"step_ms,omitempty"`
+	Truncated     bool                   `protobuf:"varint,5,opt,name=truncated,proto3" json:"truncated,omitempty"` // the board no longer has the events of the whole window
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityAnswer) Reset() {
+	*x = ActivityAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityAnswer) ProtoMessage() {}
+
+func (x *ActivityAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityAnswer.ProtoReflect.Descriptor instead.
+func (*ActivityAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ActivityAnswer) GetPoints() []*ActivityPoint {
+	if x != nil {
+		return x.Points
+	}
+	return nil
+}
+
+func (x *ActivityAnswer) GetFromWallMs() int64 {
+	if x != nil {
+		return x.FromWallMs
+	}
+	return 0
+}
+
+func (x *ActivityAnswer) GetNowWallMs() int64 {
+	if x != nil {
+		return x.NowWallMs
+	}
+	return 0
+}
+
+func (x *ActivityAnswer) GetStepMs() int64 {
+	if x != nil {
+		return x.StepMs
+	}
+	return 0
+}
+
+func (x *ActivityAnswer) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
+}
+
+// ActivityPoint counts the events of one step.
+type ActivityPoint struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	WallMs        int64                  `protobuf:"varint,1,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"` // the end of the step
+	SpanMs        int64                  `protobuf:"varint,2,opt,name=span_ms,json=spanMs,proto3" json:"span_ms,omitempty"` // its length; the first and the last step may be short
+	Posted        uint64                 `protobuf:"varint,3,opt,name=posted,proto3" json:"posted,omitempty"`
+	Done          uint64                 `protobuf:"varint,4,opt,name=done,proto3" json:"done,omitempty"`
+	Failed        uint64                 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"` // attempts, as in WorkerRow
+	Parked        uint64                 `protobuf:"varint,6,opt,name=parked,proto3" json:"parked,omitempty"`
+	Cancelled     uint64                 `protobuf:"varint,7,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
+	Waiting       uint64                 `protobuf:"varint,8,opt,name=waiting,proto3" json:"waiting,omitempty"` // ready, delayed and blocked items at the end of the step, counted back from now
+	Held          uint64                 `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`       // in the same way
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivityPoint) Reset() {
+	*x = ActivityPoint{}
+	mi := &file_transport_pb_service_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivityPoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivityPoint) ProtoMessage() {}
+
+func (x *ActivityPoint) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivityPoint.ProtoReflect.Descriptor instead.
+func (*ActivityPoint) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ActivityPoint) GetWallMs() int64 {
+	if x != nil {
+		return x.WallMs
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetSpanMs() int64 {
+	if x != nil {
+		return x.SpanMs
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetPosted() uint64 {
+	if x != nil {
+		return x.Posted
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetDone() uint64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetFailed() uint64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetParked() uint64 {
+	if x != nil {
+		return x.Parked
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetCancelled() uint64 {
+	if x != nil {
+		return x.Cancelled
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *ActivityPoint) GetHeld() uint64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+type ForecastAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queues        []*Forecast            `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForecastAnswer) Reset() {
+	*x = ForecastAnswer{}
+	mi := &file_transport_pb_service_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForecastAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForecastAnswer) ProtoMessage() {}
+
+func (x *ForecastAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForecastAnswer.ProtoReflect.Descriptor instead.
+func (*ForecastAnswer) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *ForecastAnswer) GetQueues() []*Forecast {
+	if x != nil {
+		return x.Queues
+	}
+	return nil
+}
+
+type Forecast struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Left          uint64                 `protobuf:"varint,2,opt,name=left,proto3" json:"left,omitempty"`                                 // ready, delayed, blocked and held items
+	PerSecond     float64                `protobuf:"fixed64,3,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"`     // items that were done or parked lately
+	TimeLeftMs    int64                  `protobuf:"varint,4,opt,name=time_left_ms,json=timeLeftMs,proto3" json:"time_left_ms,omitempty"` // 0 if unknown is set
+	Unknown       string                 `protobuf:"bytes,5,opt,name=unknown,proto3" json:"unknown,omitempty"`                            // why there is no estimate: empty, paused, blocked or no_progress
+	Rule          string                 `protobuf:"bytes,6,opt,name=rule,proto3" json:"rule,omitempty"`                                  // the rule that pauses the items, or whose rate decides the time
+	Open          bool                   `protobuf:"varint,7,opt,name=open,proto3" json:"open,omitempty"`                                 // a rule says that more items are coming
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forecast) Reset() {
+	*x = Forecast{}
+	mi := &file_transport_pb_service_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forecast) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forecast) ProtoMessage() {}
+
+func (x *Forecast) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
+func (*Forecast) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *Forecast) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *Forecast) GetLeft() uint64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *Forecast) GetPerSecond() float64 {
+	if x != nil {
+		return x.PerSecond
+	}
+	return 0
+}
+
+func (x *Forecast) GetTimeLeftMs() int64 {
+	if x != nil {
+		return x.TimeLeftMs
+	}
+	return 0
+}
+
+func (x *Forecast) GetUnknown() string {
+	if x != nil {
+		return x.Unknown
+	}
+	return ""
+}
+
+func (x *Forecast) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
+func (x *Forecast) GetOpen() bool {
+	if x != nil {
+		return x.Open
+	}
+	return false
+}
+
 // DesksQuery lists the desks of the transcript by name, 1,000 at a time.
 type DesksQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2119,7 +3476,7 @@ type DesksQuery struct {
 
 func (x *DesksQuery) Reset() {
 	*x = DesksQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2131,7 +3488,7 @@ func (x *DesksQuery) String() string {
 func (*DesksQuery) ProtoMessage() {}
 
 func (x *DesksQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[20]
+	mi := &file_transport_pb_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2144,7 +3501,7 @@ func (x *DesksQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksQuery.ProtoReflect.Descriptor instead.
 func (*DesksQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{20}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DesksQuery) GetAfter() string {
@@ -2164,7 +3521,7 @@ type DesksAnswer struct {
 
 func (x *DesksAnswer) Reset() {
 	*x = DesksAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2176,7 +3533,7 @@ func (x *DesksAnswer) String() string {
 func (*DesksAnswer) ProtoMessage() {}
 
 func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[21]
+	mi := &file_transport_pb_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2189,7 +3546,7 @@ func (x *DesksAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DesksAnswer.ProtoReflect.Descriptor instead.
 func (*DesksAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{21}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DesksAnswer) GetDesks() []string {
@@ -2214,7 +3571,7 @@ type DescribeQuery struct {
 
 func (x *DescribeQuery) Reset() {
 	*x = DescribeQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2226,7 +3583,7 @@ func (x *DescribeQuery) String() string {
 func (*DescribeQuery) ProtoMessage() {}
 
 func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[22]
+	mi := &file_transport_pb_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2239,7 +3596,7 @@ func (x *DescribeQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeQuery.ProtoReflect.Descriptor instead.
 func (*DescribeQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{22}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
 }
 
 type StatsQuery struct {
@@ -2251,7 +3608,7 @@ type StatsQuery struct {
 
 func (x *StatsQuery) Reset() {
 	*x = StatsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2263,7 +3620,7 @@ func (x *StatsQuery) String() string {
 func (*StatsQuery) ProtoMessage() {}
 
 func (x *StatsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[23]
+	mi := &file_transport_pb_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2276,7 +3633,7 @@ func (x *StatsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsQuery.ProtoReflect.Descriptor instead.
 func (*StatsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{23}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *StatsQuery) GetRoom() bool {
@@ -2294,7 +3651,7 @@ type BoardsQuery struct {
 
 func (x *BoardsQuery) Reset() {
 	*x = BoardsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2306,7 +3663,7 @@ func (x *BoardsQuery) String() string {
 func (*BoardsQuery) ProtoMessage() {}
 
 func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[24]
+	mi := &file_transport_pb_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2319,7 +3676,7 @@ func (x *BoardsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsQuery.ProtoReflect.Descriptor instead.
 func (*BoardsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{24}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
 }
 
 // ViewQuery asks for what others wrote, as text within a budget, for the calling principal.
@@ -2336,7 +3693,7 @@ type ViewQuery struct {
 
 func (x *ViewQuery) Reset() {
 	*x = ViewQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +3705,7 @@ func (x *ViewQuery) String() string {
 func (*ViewQuery) ProtoMessage() {}
 
 func (x *ViewQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[25]
+	mi := &file_transport_pb_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +3718,7 @@ func (x *ViewQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewQuery.ProtoReflect.Descriptor instead.
 func (*ViewQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{25}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ViewQuery) GetSubscribe() []string {
@@ -2410,7 +3767,7 @@ type TraceQuery struct {
 
 func (x *TraceQuery) Reset() {
 	*x = TraceQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +3779,7 @@ func (x *TraceQuery) String() string {
 func (*TraceQuery) ProtoMessage() {}
 
 func (x *TraceQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[26]
+	mi := &file_transport_pb_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +3792,7 @@ func (x *TraceQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceQuery.ProtoReflect.Descriptor instead.
 func (*TraceQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{26}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TraceQuery) GetRef() string {
@@ -2476,7 +3833,7 @@ type ContentQuery struct {
 
 func (x *ContentQuery) Reset() {
 	*x = ContentQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2488,7 +3845,7 @@ func (x *ContentQuery) String() string {
 func (*ContentQuery) ProtoMessage() {}
 
 func (x *ContentQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[27]
+	mi := &file_transport_pb_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2501,7 +3858,7 @@ func (x *ContentQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentQuery.ProtoReflect.Descriptor instead.
 func (*ContentQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{27}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ContentQuery) GetKey() string {
@@ -2573,7 +3930,7 @@ type DiffQuery struct {
 
 func (x *DiffQuery) Reset() {
 	*x = DiffQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2585,7 +3942,7 @@ func (x *DiffQuery) String() string {
 func (*DiffQuery) ProtoMessage() {}
 
 func (x *DiffQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[28]
+	mi := &file_transport_pb_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2598,7 +3955,7 @@ func (x *DiffQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffQuery.ProtoReflect.Descriptor instead.
 func (*DiffQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{28}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DiffQuery) GetPattern() string {
@@ -2645,7 +4002,7 @@ type WhyQuery struct {
 
 func (x *WhyQuery) Reset() {
 	*x = WhyQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +4014,7 @@ func (x *WhyQuery) String() string {
 func (*WhyQuery) ProtoMessage() {}
 
 func (x *WhyQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[29]
+	mi := &file_transport_pb_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +4027,7 @@ func (x *WhyQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyQuery.ProtoReflect.Descriptor instead.
 func (*WhyQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{29}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *WhyQuery) GetKey() string {
@@ -2689,7 +4046,7 @@ type WhoReadQuery struct {
 
 func (x *WhoReadQuery) Reset() {
 	*x = WhoReadQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +4058,7 @@ func (x *WhoReadQuery) String() string {
 func (*WhoReadQuery) ProtoMessage() {}
 
 func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[30]
+	mi := &file_transport_pb_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +4071,7 @@ func (x *WhoReadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadQuery.ProtoReflect.Descriptor instead.
 func (*WhoReadQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{30}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *WhoReadQuery) GetRef() string {
@@ -2735,7 +4092,7 @@ type LoopQuery struct {
 
 func (x *LoopQuery) Reset() {
 	*x = LoopQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +4104,7 @@ func (x *LoopQuery) String() string {
 func (*LoopQuery) ProtoMessage() {}
 
 func (x *LoopQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[31]
+	mi := &file_transport_pb_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +4117,7 @@ func (x *LoopQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopQuery.ProtoReflect.Descriptor instead.
 func (*LoopQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{31}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LoopQuery) GetLoop() string {
@@ -2794,7 +4151,7 @@ type PhaseQuery struct {
 
 func (x *PhaseQuery) Reset() {
 	*x = PhaseQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2806,7 +4163,7 @@ func (x *PhaseQuery) String() string {
 func (*PhaseQuery) ProtoMessage() {}
 
 func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[32]
+	mi := &file_transport_pb_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2819,7 +4176,7 @@ func (x *PhaseQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseQuery.ProtoReflect.Descriptor instead.
 func (*PhaseQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{32}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PhaseQuery) GetPhase() string {
@@ -2849,7 +4206,7 @@ type ConflictsQuery struct {
 
 func (x *ConflictsQuery) Reset() {
 	*x = ConflictsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +4218,7 @@ func (x *ConflictsQuery) String() string {
 func (*ConflictsQuery) ProtoMessage() {}
 
 func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[33]
+	mi := &file_transport_pb_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +4231,7 @@ func (x *ConflictsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsQuery.ProtoReflect.Descriptor instead.
 func (*ConflictsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{33}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ConflictsQuery) GetPhase() string {
@@ -2917,7 +4274,7 @@ type DetectQuery struct {
 
 func (x *DetectQuery) Reset() {
 	*x = DetectQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2929,7 +4286,7 @@ func (x *DetectQuery) String() string {
 func (*DetectQuery) ProtoMessage() {}
 
 func (x *DetectQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[34]
+	mi := &file_transport_pb_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2942,7 +4299,7 @@ func (x *DetectQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectQuery.ProtoReflect.Descriptor instead.
 func (*DetectQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{34}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DetectQuery) GetPhase() string {
@@ -2977,7 +4334,7 @@ type PhasesQuery struct {
 
 func (x *PhasesQuery) Reset() {
 	*x = PhasesQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +4346,7 @@ func (x *PhasesQuery) String() string {
 func (*PhasesQuery) ProtoMessage() {}
 
 func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[35]
+	mi := &file_transport_pb_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +4359,7 @@ func (x *PhasesQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesQuery.ProtoReflect.Descriptor instead.
 func (*PhasesQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{35}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PhasesQuery) GetAfter() string {
@@ -3035,7 +4392,7 @@ type ExecutionsQuery struct {
 
 func (x *ExecutionsQuery) Reset() {
 	*x = ExecutionsQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3047,7 +4404,7 @@ func (x *ExecutionsQuery) String() string {
 func (*ExecutionsQuery) ProtoMessage() {}
 
 func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[36]
+	mi := &file_transport_pb_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3060,7 +4417,7 @@ func (x *ExecutionsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsQuery.ProtoReflect.Descriptor instead.
 func (*ExecutionsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{36}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
 }
 
 type ExecutionsAnswer struct {
@@ -3072,7 +4429,7 @@ type ExecutionsAnswer struct {
 
 func (x *ExecutionsAnswer) Reset() {
 	*x = ExecutionsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +4441,7 @@ func (x *ExecutionsAnswer) String() string {
 func (*ExecutionsAnswer) ProtoMessage() {}
 
 func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[37]
+	mi := &file_transport_pb_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3097,7 +4454,7 @@ func (x *ExecutionsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionsAnswer.ProtoReflect.Descriptor instead.
 func (*ExecutionsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{37}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ExecutionsAnswer) GetExecutions() []*pb.Execution {
@@ -3119,7 +4476,7 @@ type AuditQuery struct {
 
 func (x *AuditQuery) Reset() {
 	*x = AuditQuery{}
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3131,7 +4488,7 @@ func (x *AuditQuery) String() string {
 func (*AuditQuery) ProtoMessage() {}
 
 func (x *AuditQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[38]
+	mi := &file_transport_pb_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +4501,7 @@ func (x *AuditQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditQuery.ProtoReflect.Descriptor instead.
 func (*AuditQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{38}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AuditQuery) GetPhase() string {
@@ -3219,6 +4576,11 @@ type ReadResponse struct {
 	//	*ReadResponse_Members
 	//	*ReadResponse_Rules
 	//	*ReadResponse_Endings
+	//	*ReadResponse_Failures
+	//	*ReadResponse_Graph
+	//	*ReadResponse_Workers
+	//	*ReadResponse_Activity
+	//	*ReadResponse_Forecast
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3226,7 +4588,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +4600,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[39]
+	mi := &file_transport_pb_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +4613,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{39}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ReadResponse) GetFailure() *pb.Result {
@@ -3668,6 +5030,51 @@ func (x *ReadResponse) GetEndings() *EndingsAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetFailures() *FailuresAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Failures); ok {
+			return x.Failures
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetGraph() *GraphAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Graph); ok {
+			return x.Graph
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetWorkers() *WorkersAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Workers); ok {
+			return x.Workers
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetActivity() *ActivityAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Activity); ok {
+			return x.Activity
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetForecast() *ForecastAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Forecast); ok {
+			return x.Forecast
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -3828,6 +5235,26 @@ type ReadResponse_Endings struct {
 	Endings *EndingsAnswer `protobuf:"bytes,101,opt,name=endings,proto3,oneof"`
 }
 
+type ReadResponse_Failures struct {
+	Failures *FailuresAnswer `protobuf:"bytes,110,opt,name=failures,proto3,oneof"`
+}
+
+type ReadResponse_Graph struct {
+	Graph *GraphAnswer `protobuf:"bytes,111,opt,name=graph,proto3,oneof"`
+}
+
+type ReadResponse_Workers struct {
+	Workers *WorkersAnswer `protobuf:"bytes,112,opt,name=workers,proto3,oneof"`
+}
+
+type ReadResponse_Activity struct {
+	Activity *ActivityAnswer `protobuf:"bytes,113,opt,name=activity,proto3,oneof"`
+}
+
+type ReadResponse_Forecast struct {
+	Forecast *ForecastAnswer `protobuf:"bytes,114,opt,name=forecast,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -3906,6 +5333,16 @@ func (*ReadResponse_Rules) isReadResponse_Answer() {}
 
 func (*ReadResponse_Endings) isReadResponse_Answer() {}
 
+func (*ReadResponse_Failures) isReadResponse_Answer() {}
+
+func (*ReadResponse_Graph) isReadResponse_Answer() {}
+
+func (*ReadResponse_Workers) isReadResponse_Answer() {}
+
+func (*ReadResponse_Activity) isReadResponse_Answer() {}
+
+func (*ReadResponse_Forecast) isReadResponse_Answer() {}
+
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Entry         *pb.Entry              `protobuf:"bytes,1,opt,name=entry,proto3" json:"entry,omitempty"`
@@ -3919,7 +5356,7 @@ type GetAnswer struct {
 
 func (x *GetAnswer) Reset() {
 	*x = GetAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3931,7 +5368,7 @@ func (x *GetAnswer) String() string {
 func (*GetAnswer) ProtoMessage() {}
 
 func (x *GetAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[40]
+	mi := &file_transport_pb_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3944,7 +5381,7 @@ func (x *GetAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAnswer.ProtoReflect.Descriptor instead.
 func (*GetAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{40}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *GetAnswer) GetEntry() *pb.Entry {
@@ -3994,7 +5431,7 @@ type HistoryAnswer struct {
 
 func (x *HistoryAnswer) Reset() {
 	*x = HistoryAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4006,7 +5443,7 @@ func (x *HistoryAnswer) String() string {
 func (*HistoryAnswer) ProtoMessage() {}
 
 func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[41]
+	mi := &file_transport_pb_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4019,7 +5456,7 @@ func (x *HistoryAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryAnswer.ProtoReflect.Descriptor instead.
 func (*HistoryAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{41}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *HistoryAnswer) GetEntries() []*pb.Entry {
@@ -4070,7 +5507,7 @@ type ListItem struct {
 
 func (x *ListItem) Reset() {
 	*x = ListItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4082,7 +5519,7 @@ func (x *ListItem) String() string {
 func (*ListItem) ProtoMessage() {}
 
 func (x *ListItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[42]
+	mi := &file_transport_pb_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4095,7 +5532,7 @@ func (x *ListItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItem.ProtoReflect.Descriptor instead.
 func (*ListItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{42}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListItem) GetKey() string {
@@ -4193,7 +5630,7 @@ type ListAnswer struct {
 
 func (x *ListAnswer) Reset() {
 	*x = ListAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4205,7 +5642,7 @@ func (x *ListAnswer) String() string {
 func (*ListAnswer) ProtoMessage() {}
 
 func (x *ListAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[43]
+	mi := &file_transport_pb_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4218,7 +5655,7 @@ func (x *ListAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAnswer.ProtoReflect.Descriptor instead.
 func (*ListAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{43}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListAnswer) GetItems() []*ListItem {
@@ -4254,7 +5691,7 @@ type DumpAnswer struct {
 
 func (x *DumpAnswer) Reset() {
 	*x = DumpAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4266,7 +5703,7 @@ func (x *DumpAnswer) String() string {
 func (*DumpAnswer) ProtoMessage() {}
 
 func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[44]
+	mi := &file_transport_pb_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4279,7 +5716,7 @@ func (x *DumpAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DumpAnswer.ProtoReflect.Descriptor instead.
 func (*DumpAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{44}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DumpAnswer) GetEntries() []*pb.Entry {
@@ -4320,7 +5757,7 @@ type LeasesAnswer struct {
 
 func (x *LeasesAnswer) Reset() {
 	*x = LeasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4332,7 +5769,7 @@ func (x *LeasesAnswer) String() string {
 func (*LeasesAnswer) ProtoMessage() {}
 
 func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[45]
+	mi := &file_transport_pb_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +5782,7 @@ func (x *LeasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesAnswer.ProtoReflect.Descriptor instead.
 func (*LeasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{45}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *LeasesAnswer) GetLeases() []*LeaseRow {
@@ -4380,7 +5817,7 @@ type LeaseRow struct {
 
 func (x *LeaseRow) Reset() {
 	*x = LeaseRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +5829,7 @@ func (x *LeaseRow) String() string {
 func (*LeaseRow) ProtoMessage() {}
 
 func (x *LeaseRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[46]
+	mi := &file_transport_pb_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +5842,7 @@ func (x *LeaseRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseRow.ProtoReflect.Descriptor instead.
 func (*LeaseRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{46}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *LeaseRow) GetLease() *pb.Lease {
@@ -4495,7 +5932,7 @@ type QueueAnswer struct {
 
 func (x *QueueAnswer) Reset() {
 	*x = QueueAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4507,7 +5944,7 @@ func (x *QueueAnswer) String() string {
 func (*QueueAnswer) ProtoMessage() {}
 
 func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[47]
+	mi := &file_transport_pb_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4520,7 +5957,7 @@ func (x *QueueAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueAnswer.ProtoReflect.Descriptor instead.
 func (*QueueAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{47}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *QueueAnswer) GetCounts() *pb.NamespaceCounts {
@@ -4577,7 +6014,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4589,7 +6026,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[48]
+	mi := &file_transport_pb_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4602,7 +6039,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{48}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -4646,7 +6083,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4658,7 +6095,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[49]
+	mi := &file_transport_pb_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4671,7 +6108,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{49}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -4719,7 +6156,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4731,7 +6168,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[50]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4744,7 +6181,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{50}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -4871,7 +6308,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4883,7 +6320,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[51]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4896,7 +6333,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{51}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -4940,7 +6377,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +6389,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[52]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +6402,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{52}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -5024,7 +6461,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +6473,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[53]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +6486,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{53}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -5156,7 +6593,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5168,7 +6605,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[54]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5181,7 +6618,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{54}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -5221,7 +6658,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5233,7 +6670,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[55]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5246,7 +6683,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{55}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -5310,7 +6747,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5322,7 +6759,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[56]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5335,7 +6772,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{56}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -5380,7 +6817,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5392,7 +6829,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[57]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5405,7 +6842,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{57}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -5462,7 +6899,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5474,7 +6911,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[58]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5487,7 +6924,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{58}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -5528,7 +6965,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5540,7 +6977,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[59]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5553,7 +6990,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{59}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -5589,7 +7026,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5601,7 +7038,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[60]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5614,7 +7051,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{60}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *BoardRow) GetName() string {
@@ -5709,7 +7146,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5721,7 +7158,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[61]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5734,7 +7171,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{61}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -5815,7 +7252,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5827,7 +7264,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[62]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5840,7 +7277,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{62}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -5991,7 +7428,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6003,7 +7440,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[63]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6016,7 +7453,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{63}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -6074,7 +7511,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6086,7 +7523,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[64]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6099,7 +7536,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{64}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -6153,7 +7590,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6165,7 +7602,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[65]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6178,7 +7615,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{65}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -6241,7 +7678,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6253,7 +7690,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6266,7 +7703,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -6308,7 +7745,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6320,7 +7757,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6333,7 +7770,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -6409,7 +7846,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6421,7 +7858,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6434,7 +7871,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -6462,7 +7899,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6474,7 +7911,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6487,7 +7924,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -6525,7 +7962,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6537,7 +7974,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6550,7 +7987,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -6591,7 +8028,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6603,7 +8040,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6616,7 +8053,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -6641,7 +8078,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6653,7 +8090,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6666,7 +8103,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -6728,7 +8165,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6740,7 +8177,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6753,7 +8190,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -6781,7 +8218,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6793,7 +8230,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6806,7 +8243,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -6848,7 +8285,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6860,7 +8297,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6873,7 +8310,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -6968,7 +8405,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6980,7 +8417,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6993,7 +8430,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 type SessionResponse struct {
@@ -7015,7 +8452,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7027,7 +8464,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7040,7 +8477,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -7130,7 +8567,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7142,7 +8579,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7155,7 +8592,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -7193,7 +8630,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7205,7 +8642,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7218,7 +8655,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -7344,7 +8781,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7356,7 +8793,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7369,7 +8806,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -7493,7 +8930,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7505,7 +8942,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7518,7 +8955,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -7546,7 +8983,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7558,7 +8995,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7571,7 +9008,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -7601,7 +9038,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7613,7 +9050,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7626,7 +9063,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -7666,7 +9103,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7678,7 +9115,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7691,7 +9128,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -7710,7 +9147,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7722,7 +9159,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7735,7 +9172,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -7756,7 +9193,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7768,7 +9205,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7781,7 +9218,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -7814,7 +9251,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7826,7 +9263,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7839,7 +9276,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -7860,7 +9297,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7872,7 +9309,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7885,7 +9322,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -7924,7 +9361,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7936,7 +9373,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7949,7 +9386,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -8023,7 +9460,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8035,7 +9472,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8048,7 +9485,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -8109,7 +9546,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8121,7 +9558,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8134,7 +9571,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -8153,7 +9590,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8165,7 +9602,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8178,7 +9615,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -8197,7 +9634,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8209,7 +9646,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8222,7 +9659,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -8252,7 +9689,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8264,7 +9701,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8277,7 +9714,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -8380,7 +9817,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8392,7 +9829,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8405,7 +9842,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -8498,7 +9935,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8510,7 +9947,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8523,7 +9960,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *NodeState) GetId() string {
@@ -8765,7 +10202,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8777,7 +10214,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8790,7 +10227,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 type NodesResponse struct {
@@ -8802,7 +10239,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8814,7 +10251,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8827,7 +10264,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -8846,7 +10283,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8858,7 +10295,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8871,7 +10308,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *AddRequest) GetName() string {
@@ -8890,7 +10327,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8902,7 +10339,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8915,7 +10352,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -8934,7 +10371,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8946,7 +10383,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8959,7 +10396,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -8978,7 +10415,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8990,7 +10427,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9003,7 +10440,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -9022,7 +10459,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9034,7 +10471,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9047,7 +10484,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -9066,7 +10503,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9078,7 +10515,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9091,7 +10528,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -9110,7 +10547,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9122,7 +10559,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9135,7 +10572,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -9154,7 +10591,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9166,7 +10603,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9179,7 +10616,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -9198,7 +10635,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9210,7 +10647,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9223,7 +10660,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -9242,7 +10679,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9254,7 +10691,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9267,7 +10704,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -9288,7 +10725,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9300,7 +10737,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9313,7 +10750,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -9348,7 +10785,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9360,7 +10797,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9373,7 +10810,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -9406,7 +10843,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9418,7 +10855,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9431,7 +10868,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -9452,7 +10889,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9464,7 +10901,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9477,7 +10914,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -9509,7 +10946,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9521,7 +10958,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9534,7 +10971,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 type MembersResponse struct {
@@ -9552,7 +10989,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9564,7 +11001,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9577,7 +11014,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -9640,7 +11077,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9652,7 +11089,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9665,7 +11102,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -9702,7 +11139,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9714,7 +11151,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9727,7 +11164,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -9782,7 +11219,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9794,7 +11231,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9807,7 +11244,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -9884,7 +11321,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9896,7 +11333,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9909,7 +11346,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -9944,7 +11381,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9956,7 +11393,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9969,7 +11406,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -10005,7 +11442,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10017,7 +11454,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10030,7 +11467,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -10072,7 +11509,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10084,7 +11521,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10097,7 +11534,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -10137,7 +11574,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10149,7 +11586,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10162,7 +11599,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -10220,7 +11657,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10232,7 +11669,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10245,7 +11682,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -10292,7 +11729,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10304,7 +11741,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10317,7 +11754,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -10337,7 +11774,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10349,7 +11786,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10362,7 +11799,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -10388,7 +11825,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10400,7 +11837,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10413,7 +11850,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -10433,7 +11870,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10445,7 +11882,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10458,7 +11895,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -10484,7 +11921,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10496,7 +11933,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10509,7 +11946,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -10530,7 +11967,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10542,7 +11979,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10555,7 +11992,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -10587,7 +12024,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10599,7 +12036,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10612,7 +12049,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 type NodeStatusResponse struct {
@@ -10624,7 +12061,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10636,7 +12073,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10649,7 +12086,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -10674,7 +12111,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xb6\x12\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xd1\x14\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -10728,7 +12165,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05desks\x18P \x01(\v2\x18.raftboard.v1.DesksQueryH\x00R\x05desks\x126\n" +
 	"\amembers\x18Z \x01(\v2\x1a.raftboard.v1.MembersQueryH\x00R\amembers\x120\n" +
 	"\x05rules\x18d \x01(\v2\x18.raftboard.v1.RulesQueryH\x00R\x05rules\x126\n" +
-	"\aendings\x18e \x01(\v2\x1a.raftboard.v1.EndingsQueryH\x00R\aendingsB\a\n" +
+	"\aendings\x18e \x01(\v2\x1a.raftboard.v1.EndingsQueryH\x00R\aendings\x129\n" +
+	"\bfailures\x18n \x01(\v2\x1b.raftboard.v1.FailuresQueryH\x00R\bfailures\x120\n" +
+	"\x05graph\x18o \x01(\v2\x18.raftboard.v1.GraphQueryH\x00R\x05graph\x126\n" +
+	"\aworkers\x18p \x01(\v2\x1a.raftboard.v1.WorkersQueryH\x00R\aworkers\x129\n" +
+	"\bactivity\x18q \x01(\v2\x1b.raftboard.v1.ActivityQueryH\x00R\bactivity\x129\n" +
+	"\bforecast\x18r \x01(\v2\x1b.raftboard.v1.ForecastQueryH\x00R\bforecastB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -10791,7 +12233,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
 	"unfinished\x18\x04 \x01(\bR\n" +
 	"unfinished\x12\x12\n" +
-	"\x04keys\x18\x05 \x03(\tR\x04keys\"\xd0\x01\n" +
+	"\x04keys\x18\x05 \x03(\tR\x04keys\"\x86\x02\n" +
 	"\vSearchQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
@@ -10800,11 +12242,32 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05count\x18\x05 \x01(\bR\x05count\x12!\n" +
 	"\foldest_first\x18\x06 \x01(\bR\voldestFirst\x12\x14\n" +
 	"\x05limit\x18\a \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\b \x01(\tR\x05after\"e\n" +
+	"\x05after\x18\b \x01(\tR\x05after\x12\x1a\n" +
+	"\bpreviews\x18\t \x01(\bR\bpreviews\x12\x18\n" +
+	"\afailure\x18\n" +
+	" \x01(\tR\afailure\"?\n" +
+	"\rFailuresQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"J\n" +
+	"\n" +
+	"GraphQuery\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05depth\x18\x02 \x01(\rR\x05depth\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"[\n" +
+	"\fWorkersQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
+	"\twindow_ms\x18\x02 \x01(\x03R\bwindowMs\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"^\n" +
+	"\rActivityQuery\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
+	"\twindow_ms\x18\x02 \x01(\x03R\bwindowMs\x12\x16\n" +
+	"\x06points\x18\x03 \x01(\rR\x06points\"+\n" +
+	"\rForecastQuery\x12\x1a\n" +
+	"\bpatterns\x18\x01 \x03(\tR\bpatterns\"e\n" +
 	"\fSearchAnswer\x12+\n" +
 	"\x04rows\x18\x01 \x03(\v2\x17.raftboard.v1.SearchRowR\x04rows\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"\xca\x01\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\x80\x03\n" +
 	"\tSearchRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x16\n" +
@@ -10812,7 +12275,96 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
 	"\asummary\x18\x05 \x01(\tR\asummary\x12,\n" +
 	"\x05lease\x18\x06 \x01(\v2\x16.raftboard.v1.LeaseRowR\x05lease\x12\x18\n" +
-	"\astalled\x18\a \x01(\bR\astalled\"\"\n" +
+	"\astalled\x18\a \x01(\bR\astalled\x12+\n" +
+	"\x05input\x18\b \x01(\v2\x15.raftboard.v1.PreviewR\x05input\x12-\n" +
+	"\x06result\x18\t \x01(\v2\x15.raftboard.v1.PreviewR\x06result\x12+\n" +
+	"\x05error\x18\n" +
+	" \x01(\v2\x15.raftboard.v1.PreviewR\x05error\x12+\n" +
+	"\x05value\x18\v \x01(\v2\x15.raftboard.v1.PreviewR\x05value\"\x93\x01\n" +
+	"\aPreview\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1c\n" +
+	"\ttruncated\x18\x03 \x01(\bR\ttruncated\x12\x10\n" +
+	"\x03ref\x18\x04 \x01(\tR\x03ref\x12\x12\n" +
+	"\x04gone\x18\x05 \x01(\bR\x04gone\x12\x1a\n" +
+	"\bwithheld\x18\x06 \x01(\bR\bwithheld\"\x8a\x01\n" +
+	"\x0eFailuresAnswer\x122\n" +
+	"\x06groups\x18\x01 \x03(\v2\x1a.raftboard.v1.FailureGroupR\x06groups\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\x12\x16\n" +
+	"\x06parked\x18\x03 \x01(\x04R\x06parked\x12\x16\n" +
+	"\x06others\x18\x04 \x01(\x04R\x06others\"\xd2\x01\n" +
+	"\fFailureGroup\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x16\n" +
+	"\x06parked\x18\x04 \x01(\x04R\x06parked\x12\x1f\n" +
+	"\vexample_key\x18\x05 \x01(\tR\n" +
+	"exampleKey\x12%\n" +
+	"\x0eexample_reason\x18\x06 \x01(\tR\rexampleReason\x12$\n" +
+	"\x0enewest_wall_ms\x18\a \x01(\x03R\fnewestWallMs\"k\n" +
+	"\vGraphAnswer\x12-\n" +
+	"\x05nodes\x18\x01 \x03(\v2\x17.raftboard.v1.GraphNodeR\x05nodes\x12-\n" +
+	"\x05edges\x18\x02 \x03(\v2\x17.raftboard.v1.GraphEdgeR\x05edges\"\x80\x02\n" +
+	"\tGraphNode\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05level\x18\x02 \x01(\x05R\x05level\x126\n" +
+	"\x06status\x18\x03 \x01(\x0e2\x1e.raftboard.board.v1.ItemStatusR\x06status\x12;\n" +
+	"\x06counts\x18\x04 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12-\n" +
+	"\x12more_prerequisites\x18\x05 \x01(\x04R\x11morePrerequisites\x12'\n" +
+	"\x0fmore_dependents\x18\x06 \x01(\x04R\x0emoreDependents\"E\n" +
+	"\tGraphEdge\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\bR\x05after\"\x9a\x01\n" +
+	"\rWorkersAnswer\x121\n" +
+	"\aworkers\x18\x01 \x03(\v2\x17.raftboard.v1.WorkerRowR\aworkers\x12\x14\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\x12 \n" +
+	"\ffrom_wall_ms\x18\x03 \x01(\x03R\n" +
+	"fromWallMs\x12\x1e\n" +
+	"\vnow_wall_ms\x18\x04 \x01(\x03R\tnowWallMs\"\xcc\x02\n" +
+	"\tWorkerRow\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04held\x18\x02 \x01(\x04R\x04held\x12\x18\n" +
+	"\awaiting\x18\x03 \x01(\x04R\awaiting\x12\x12\n" +
+	"\x04done\x18\x04 \x01(\x04R\x04done\x12\x16\n" +
+	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12\x1d\n" +
+	"\n" +
+	"per_second\x18\x06 \x01(\x01R\tperSecond\x12)\n" +
+	"\x11last_seen_wall_ms\x18\a \x01(\x03R\x0elastSeenWallMs\x12$\n" +
+	"\x0elast_error_key\x18\b \x01(\tR\flastErrorKey\x12+\n" +
+	"\x12last_error_wall_ms\x18\t \x01(\x03R\x0flastErrorWallMs\x124\n" +
+	"\n" +
+	"last_error\x18\n" +
+	" \x01(\v2\x15.raftboard.v1.PreviewR\tlastError\"\xbe\x01\n" +
+	"\x0eActivityAnswer\x123\n" +
+	"\x06points\x18\x01 \x03(\v2\x1b.raftboard.v1.ActivityPointR\x06points\x12 \n" +
+	"\ffrom_wall_ms\x18\x02 \x01(\x03R\n" +
+	"fromWallMs\x12\x1e\n" +
+	"\vnow_wall_ms\x18\x03 \x01(\x03R\tnowWallMs\x12\x17\n" +
+	"\astep_ms\x18\x04 \x01(\x03R\x06stepMs\x12\x1c\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xe9\x01\n" +
+	"\rActivityPoint\x12\x17\n" +
+	"\awall_ms\x18\x01 \x01(\x03R\x06wallMs\x12\x17\n" +
+	"\aspan_ms\x18\x02 \x01(\x03R\x06spanMs\x12\x16\n" +
+	"\x06posted\x18\x03 \x01(\x04R\x06posted\x12\x12\n" +
+	"\x04done\x18\x04 \x01(\x04R\x04done\x12\x16\n" +
+	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12\x16\n" +
+	"\x06parked\x18\x06 \x01(\x04R\x06parked\x12\x1c\n" +
+	"\tcancelled\x18\a \x01(\x04R\tcancelled\x12\x18\n" +
+	"\awaiting\x18\b \x01(\x04R\awaiting\x12\x12\n" +
+	"\x04held\x18\t \x01(\x04R\x04held\"@\n" +
+	"\x0eForecastAnswer\x12.\n" +
+	"\x06queues\x18\x01 \x03(\v2\x16.raftboard.v1.ForecastR\x06queues\"\xbb\x01\n" +
+	"\bForecast\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
+	"\x04left\x18\x02 \x01(\x04R\x04left\x12\x1d\n" +
+	"\n" +
+	"per_second\x18\x03 \x01(\x01R\tperSecond\x12 \n" +
+	"\ftime_left_ms\x18\x04 \x01(\x03R\n" +
+	"timeLeftMs\x12\x18\n" +
+	"\aunknown\x18\x05 \x01(\tR\aunknown\x12\x12\n" +
+	"\x04rule\x18\x06 \x01(\tR\x04rule\x12\x12\n" +
+	"\x04open\x18\a \x01(\bR\x04open\"\"\n" +
 	"\n" +
 	"DesksQuery\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\"7\n" +
@@ -10885,7 +12437,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xf4\x12\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x94\x15\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -10938,7 +12490,12 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05desks\x18P \x01(\v2\x19.raftboard.v1.DesksAnswerH\x00R\x05desks\x127\n" +
 	"\amembers\x18Z \x01(\v2\x1b.raftboard.v1.MembersAnswerH\x00R\amembers\x121\n" +
 	"\x05rules\x18d \x01(\v2\x19.raftboard.v1.RulesAnswerH\x00R\x05rules\x127\n" +
-	"\aendings\x18e \x01(\v2\x1b.raftboard.v1.EndingsAnswerH\x00R\aendingsB\b\n" +
+	"\aendings\x18e \x01(\v2\x1b.raftboard.v1.EndingsAnswerH\x00R\aendings\x12:\n" +
+	"\bfailures\x18n \x01(\v2\x1c.raftboard.v1.FailuresAnswerH\x00R\bfailures\x121\n" +
+	"\x05graph\x18o \x01(\v2\x19.raftboard.v1.GraphAnswerH\x00R\x05graph\x127\n" +
+	"\aworkers\x18p \x01(\v2\x1b.raftboard.v1.WorkersAnswerH\x00R\aworkers\x12:\n" +
+	"\bactivity\x18q \x01(\v2\x1c.raftboard.v1.ActivityAnswerH\x00R\bactivity\x12:\n" +
+	"\bforecast\x18r \x01(\v2\x1c.raftboard.v1.ForecastAnswerH\x00R\bforecastB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -11560,7 +13117,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -11582,177 +13139,194 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*EndingsAnswer)(nil),      // 17: raftboard.v1.EndingsAnswer
 	(*ResultsQuery)(nil),       // 18: raftboard.v1.ResultsQuery
 	(*SearchQuery)(nil),        // 19: raftboard.v1.SearchQuery
-	(*SearchAnswer)(nil),       // 20: raftboard.v1.SearchAnswer
-	(*SearchRow)(nil),          // 21: raftboard.v1.SearchRow
-	(*DesksQuery)(nil),         // 22: raftboard.v1.DesksQuery
-	(*DesksAnswer)(nil),        // 23: raftboard.v1.DesksAnswer
-	(*DescribeQuery)(nil),      // 24: raftboard.v1.DescribeQuery
-	(*StatsQuery)(nil),         // 25: raftboard.v1.StatsQuery
-	(*BoardsQuery)(nil),        // 26: raftboard.v1.BoardsQuery
-	(*ViewQuery)(nil),          // 27: raftboard.v1.ViewQuery
-	(*TraceQuery)(nil),         // 28: raftboard.v1.TraceQuery
-	(*ContentQuery)(nil),       // 29: raftboard.v1.ContentQuery
-	(*DiffQuery)(nil),          // 30: raftboard.v1.DiffQuery
-	(*WhyQuery)(nil),           // 31: raftboard.v1.WhyQuery
-	(*WhoReadQuery)(nil),       // 32: raftboard.v1.WhoReadQuery
-	(*LoopQuery)(nil),          // 33: raftboard.v1.LoopQuery
-	(*PhaseQuery)(nil),         // 34: raftboard.v1.PhaseQuery
-	(*ConflictsQuery)(nil),     // 35: raftboard.v1.ConflictsQuery
-	(*DetectQuery)(nil),        // 36: raftboard.v1.DetectQuery
-	(*PhasesQuery)(nil),        // 37: raftboard.v1.PhasesQuery
-	(*ExecutionsQuery)(nil),    // 38: raftboard.v1.ExecutionsQuery
-	(*ExecutionsAnswer)(nil),   // 39: raftboard.v1.ExecutionsAnswer
-	(*AuditQuery)(nil),         // 40: raftboard.v1.AuditQuery
-	(*ReadResponse)(nil),       // 41: raftboard.v1.ReadResponse
-	(*GetAnswer)(nil),          // 42: raftboard.v1.GetAnswer
-	(*HistoryAnswer)(nil),      // 43: raftboard.v1.HistoryAnswer
-	(*ListItem)(nil),           // 44: raftboard.v1.ListItem
-	(*ListAnswer)(nil),         // 45: raftboard.v1.ListAnswer
-	(*DumpAnswer)(nil),         // 46: raftboard.v1.DumpAnswer
-	(*LeasesAnswer)(nil),       // 47: raftboard.v1.LeasesAnswer
-	(*LeaseRow)(nil),           // 48: raftboard.v1.LeaseRow
-	(*QueueAnswer)(nil),        // 49: raftboard.v1.QueueAnswer
-	(*ResultsAnswer)(nil),      // 50: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),       // 51: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),         // 52: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),       // 53: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),     // 54: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),        // 55: raftboard.v1.StatsAnswer
-	(*Room)(nil),               // 56: raftboard.v1.Room
-	(*RoomUse)(nil),            // 57: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),         // 58: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),           // 59: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),         // 60: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),       // 61: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),           // 62: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),         // 63: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),      // 64: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),        // 65: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),           // 66: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),        // 67: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),    // 68: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),       // 69: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),       // 70: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),        // 71: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),      // 72: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),          // 73: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),             // 74: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),          // 75: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),         // 76: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),     // 77: raftboard.v1.SessionRequest
-	(*Cancel)(nil),             // 78: raftboard.v1.Cancel
-	(*SessionResponse)(nil),    // 79: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),            // 80: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),       // 81: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),      // 82: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),     // 83: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),    // 84: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),        // 85: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),        // 86: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),        // 87: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),         // 88: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),           // 89: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),      // 90: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),     // 91: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),       // 92: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),      // 93: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),          // 94: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),      // 95: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),     // 96: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),       // 97: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),          // 98: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 99: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 100: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 101: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 102: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 103: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 104: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 105: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 106: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 107: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 108: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 109: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 110: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 111: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 112: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 113: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 114: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 115: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 116: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 117: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 118: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 119: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 120: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 121: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 122: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 123: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 124: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 125: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 126: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 127: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 128: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 129: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 130: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 131: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 132: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 133: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 134: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 135: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 136: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 137: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 138: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 139: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 140: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 141: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 142: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 143: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 144: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 145: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 146: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 147: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 148: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 149: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 150: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 151: raftboard.board.v1.Ended
-	(*pb.Execution)(nil),       // 152: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 153: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 154: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 155: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 156: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 157: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 158: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 159: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 160: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 161: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 162: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 163: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 164: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 165: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 166: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 167: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),         // 168: raftboard.board.v1.ItemStatus
-	(*pb.Event)(nil),           // 169: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 170: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 171: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 172: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 173: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 174: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 175: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 176: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 177: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 178: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 179: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 180: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 181: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 182: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 183: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 184: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 185: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 186: raftboard.board.v1.Actor
+	(*FailuresQuery)(nil),      // 20: raftboard.v1.FailuresQuery
+	(*GraphQuery)(nil),         // 21: raftboard.v1.GraphQuery
+	(*WorkersQuery)(nil),       // 22: raftboard.v1.WorkersQuery
+	(*ActivityQuery)(nil),      // 23: raftboard.v1.ActivityQuery
+	(*ForecastQuery)(nil),      // 24: raftboard.v1.ForecastQuery
+	(*SearchAnswer)(nil),       // 25: raftboard.v1.SearchAnswer
+	(*SearchRow)(nil),          // 26: raftboard.v1.SearchRow
+	(*Preview)(nil),            // 27: raftboard.v1.Preview
+	(*FailuresAnswer)(nil),     // 28: raftboard.v1.FailuresAnswer
+	(*FailureGroup)(nil),       // 29: raftboard.v1.FailureGroup
+	(*GraphAnswer)(nil),        // 30: raftboard.v1.GraphAnswer
+	(*GraphNode)(nil),          // 31: raftboard.v1.GraphNode
+	(*GraphEdge)(nil),          // 32: raftboard.v1.GraphEdge
+	(*WorkersAnswer)(nil),      // 33: raftboard.v1.WorkersAnswer
+	(*WorkerRow)(nil),          // 34: raftboard.v1.WorkerRow
+	(*ActivityAnswer)(nil),     // 35: raftboard.v1.ActivityAnswer
+	(*ActivityPoint)(nil),      // 36: raftboard.v1.ActivityPoint
+	(*ForecastAnswer)(nil),     // 37: raftboard.v1.ForecastAnswer
+	(*Forecast)(nil),           // 38: raftboard.v1.Forecast
+	(*DesksQuery)(nil),         // 39: raftboard.v1.DesksQuery
+	(*DesksAnswer)(nil),        // 40: raftboard.v1.DesksAnswer
+	(*DescribeQuery)(nil),      // 41: raftboard.v1.DescribeQuery
+	(*StatsQuery)(nil),         // 42: raftboard.v1.StatsQuery
+	(*BoardsQuery)(nil),        // 43: raftboard.v1.BoardsQuery
+	(*ViewQuery)(nil),          // 44: raftboard.v1.ViewQuery
+	(*TraceQuery)(nil),         // 45: raftboard.v1.TraceQuery
+	(*ContentQuery)(nil),       // 46: raftboard.v1.ContentQuery
+	(*DiffQuery)(nil),          // 47: raftboard.v1.DiffQuery
+	(*WhyQuery)(nil),           // 48: raftboard.v1.WhyQuery
+	(*WhoReadQuery)(nil),       // 49: raftboard.v1.WhoReadQuery
+	(*LoopQuery)(nil),          // 50: raftboard.v1.LoopQuery
+	(*PhaseQuery)(nil),         // 51: raftboard.v1.PhaseQuery
+	(*ConflictsQuery)(nil),     // 52: raftboard.v1.ConflictsQuery
+	(*DetectQuery)(nil),        // 53: raftboard.v1.DetectQuery
+	(*PhasesQuery)(nil),        // 54: raftboard.v1.PhasesQuery
+	(*ExecutionsQuery)(nil),    // 55: raftboard.v1.ExecutionsQuery
+	(*ExecutionsAnswer)(nil),   // 56: raftboard.v1.ExecutionsAnswer
+	(*AuditQuery)(nil),         // 57: raftboard.v1.AuditQuery
+	(*ReadResponse)(nil),       // 58: raftboard.v1.ReadResponse
+	(*GetAnswer)(nil),          // 59: raftboard.v1.GetAnswer
+	(*HistoryAnswer)(nil),      // 60: raftboard.v1.HistoryAnswer
+	(*ListItem)(nil),           // 61: raftboard.v1.ListItem
+	(*ListAnswer)(nil),         // 62: raftboard.v1.ListAnswer
+	(*DumpAnswer)(nil),         // 63: raftboard.v1.DumpAnswer
+	(*LeasesAnswer)(nil),       // 64: raftboard.v1.LeasesAnswer
+	(*LeaseRow)(nil),           // 65: raftboard.v1.LeaseRow
+	(*QueueAnswer)(nil),        // 66: raftboard.v1.QueueAnswer
+	(*ResultsAnswer)(nil),      // 67: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),       // 68: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),         // 69: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),       // 70: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),     // 71: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),        // 72: raftboard.v1.StatsAnswer
+	(*Room)(nil),               // 73: raftboard.v1.Room
+	(*RoomUse)(nil),            // 74: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),         // 75: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),           // 76: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),         // 77: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),       // 78: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),           // 79: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),         // 80: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),      // 81: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),        // 82: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),           // 83: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),        // 84: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),    // 85: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),       // 86: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),       // 87: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),        // 88: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),      // 89: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),          // 90: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),             // 91: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),          // 92: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),         // 93: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),     // 94: raftboard.v1.SessionRequest
+	(*Cancel)(nil),             // 95: raftboard.v1.Cancel
+	(*SessionResponse)(nil),    // 96: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),            // 97: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),       // 98: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),      // 99: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),     // 100: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),    // 101: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),        // 102: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),        // 103: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),        // 104: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),         // 105: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),           // 106: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),      // 107: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),     // 108: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),       // 109: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),      // 110: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),          // 111: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),      // 112: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),     // 113: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),       // 114: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),          // 115: raftboard.v1.NodeState
+	(*NodesRequest)(nil),       // 116: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 117: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 118: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 119: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 120: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 121: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 122: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 123: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 124: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 125: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 126: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 127: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 128: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 129: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 130: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 131: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 132: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 133: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 134: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 135: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 136: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 137: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 138: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 139: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 140: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 141: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 142: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 143: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 144: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 145: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 146: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 147: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 148: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 149: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 150: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 151: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 152: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 153: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 154: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 155: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 156: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 157: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 158: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 159: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 160: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 161: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 162: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 163: raftboard.v1.MembersQuery
+	(pb.LeaseState)(0),         // 164: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 165: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 166: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 167: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 168: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),         // 169: raftboard.board.v1.ItemStatus
+	(*pb.Execution)(nil),       // 170: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 171: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 172: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 173: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 174: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 175: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 176: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 177: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 178: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 179: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 180: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 181: raftboard.v1.MembersAnswer
+	(*pb.Entry)(nil),           // 182: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 183: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 184: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 185: raftboard.board.v1.Mark
+	(*pb.Event)(nil),           // 186: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 187: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 188: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 189: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 190: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 191: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 192: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 193: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 194: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 195: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 196: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 197: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 198: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 199: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 200: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 201: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 202: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 203: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	134, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	135, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	151, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	152, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -11761,253 +13335,276 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	9,   // 7: raftboard.v1.ReadRequest.dump:type_name -> raftboard.v1.DumpQuery
 	10,  // 8: raftboard.v1.ReadRequest.leases:type_name -> raftboard.v1.LeasesQuery
 	11,  // 9: raftboard.v1.ReadRequest.events:type_name -> raftboard.v1.EventsQuery
-	24,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
-	25,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
-	26,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
-	33,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
-	27,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
-	28,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
-	29,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
-	32,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
-	31,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
-	30,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
+	41,  // 10: raftboard.v1.ReadRequest.describe:type_name -> raftboard.v1.DescribeQuery
+	42,  // 11: raftboard.v1.ReadRequest.stats:type_name -> raftboard.v1.StatsQuery
+	43,  // 12: raftboard.v1.ReadRequest.boards:type_name -> raftboard.v1.BoardsQuery
+	50,  // 13: raftboard.v1.ReadRequest.loop_status:type_name -> raftboard.v1.LoopQuery
+	44,  // 14: raftboard.v1.ReadRequest.view:type_name -> raftboard.v1.ViewQuery
+	45,  // 15: raftboard.v1.ReadRequest.trace:type_name -> raftboard.v1.TraceQuery
+	46,  // 16: raftboard.v1.ReadRequest.content:type_name -> raftboard.v1.ContentQuery
+	49,  // 17: raftboard.v1.ReadRequest.who_read:type_name -> raftboard.v1.WhoReadQuery
+	48,  // 18: raftboard.v1.ReadRequest.why:type_name -> raftboard.v1.WhyQuery
+	47,  // 19: raftboard.v1.ReadRequest.diff:type_name -> raftboard.v1.DiffQuery
 	12,  // 20: raftboard.v1.ReadRequest.queue:type_name -> raftboard.v1.QueueQuery
 	18,  // 21: raftboard.v1.ReadRequest.results:type_name -> raftboard.v1.ResultsQuery
 	19,  // 22: raftboard.v1.ReadRequest.search:type_name -> raftboard.v1.SearchQuery
-	34,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
-	37,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
-	35,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
-	36,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
-	40,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
-	38,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	136, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	137, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	138, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	139, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	140, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	141, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	142, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	143, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	144, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	145, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
-	22,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	146, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	51,  // 23: raftboard.v1.ReadRequest.phase:type_name -> raftboard.v1.PhaseQuery
+	54,  // 24: raftboard.v1.ReadRequest.phases:type_name -> raftboard.v1.PhasesQuery
+	52,  // 25: raftboard.v1.ReadRequest.conflicts:type_name -> raftboard.v1.ConflictsQuery
+	53,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
+	57,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
+	55,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
+	153, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	154, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	155, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	156, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	157, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	158, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	159, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	160, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	161, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	162, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	39,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
+	163, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	13,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	16,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
-	147, // 43: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	148, // 44: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	15,  // 45: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	149, // 46: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	150, // 47: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	151, // 48: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	21,  // 49: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	48,  // 50: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	152, // 51: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	135, // 52: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 53: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	151, // 54: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	42,  // 55: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	43,  // 56: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	45,  // 57: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	46,  // 58: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	47,  // 59: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	53,  // 60: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	54,  // 61: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	55,  // 62: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	61,  // 63: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	76,  // 64: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	63,  // 65: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	65,  // 66: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	64,  // 67: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	72,  // 68: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	73,  // 69: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	60,  // 70: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	49,  // 71: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	50,  // 72: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	20,  // 73: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	67,  // 74: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	70,  // 75: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	68,  // 76: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	69,  // 77: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	71,  // 78: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	39,  // 79: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	153, // 80: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	154, // 81: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	155, // 82: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	156, // 83: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	157, // 84: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	158, // 85: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	159, // 86: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	160, // 87: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	161, // 88: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	162, // 89: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	23,  // 90: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	163, // 91: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 92: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 93: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	164, // 94: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	165, // 95: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	166, // 96: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	167, // 97: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	164, // 98: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	167, // 99: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	44,  // 100: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	164, // 101: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	165, // 102: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	167, // 103: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	48,  // 104: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	165, // 105: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	168, // 106: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	150, // 107: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	165, // 108: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 109: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	52,  // 110: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	51,  // 111: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	168, // 112: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	169, // 113: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	170, // 114: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	150, // 115: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	171, // 116: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	56,  // 117: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	172, // 118: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	150, // 119: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	169, // 120: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	173, // 121: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	58,  // 122: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	57,  // 123: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	174, // 124: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	166, // 125: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	175, // 126: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 127: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	164, // 128: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	164, // 129: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	59,  // 130: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	62,  // 131: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	176, // 132: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	167, // 133: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	164, // 134: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	167, // 135: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	66,  // 136: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	75,  // 137: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	164, // 138: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	177, // 139: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	178, // 140: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	179, // 141: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	180, // 142: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	67,  // 143: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	181, // 144: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	75,  // 145: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	74,  // 146: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	174, // 147: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	182, // 148: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	183, // 149: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	165, // 150: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 151: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 152: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	78,  // 153: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	77,  // 154: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 155: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	41,  // 156: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	80,  // 157: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	79,  // 158: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 159: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	148, // 160: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	85,  // 161: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	164, // 162: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	86,  // 163: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	87,  // 164: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	89,  // 165: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	135, // 166: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	81,  // 167: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	82,  // 168: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	88,  // 169: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	169, // 170: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	164, // 171: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	92,  // 172: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	93,  // 173: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	94,  // 174: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	184, // 175: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	176, // 176: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	98,  // 177: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 178: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	62,  // 179: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	97,  // 180: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	98,  // 181: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 182: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	97,  // 183: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 184: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	185, // 185: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	186, // 186: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	185, // 187: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	117, // 188: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	185, // 189: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 190: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	185, // 191: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	117, // 192: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	185, // 193: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	185, // 194: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	117, // 195: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	185, // 196: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	134, // 197: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	124, // 198: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	135, // 199: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 200: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	125, // 201: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	135, // 202: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	98,  // 203: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	77,  // 204: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 205: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 206: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	81,  // 207: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	83,  // 208: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	90,  // 209: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	95,  // 210: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	99,  // 211: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	101, // 212: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	103, // 213: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	105, // 214: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	107, // 215: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	109, // 216: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	111, // 217: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	113, // 218: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	115, // 219: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	118, // 220: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	120, // 221: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	122, // 222: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	124, // 223: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	126, // 224: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	128, // 225: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	132, // 226: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	130, // 227: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	79,  // 228: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 229: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	41,  // 230: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	82,  // 231: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	84,  // 232: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	91,  // 233: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	96,  // 234: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	100, // 235: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	102, // 236: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	104, // 237: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	106, // 238: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	108, // 239: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	110, // 240: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	112, // 241: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	114, // 242: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	116, // 243: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	119, // 244: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	121, // 245: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	123, // 246: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	125, // 247: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	127, // 248: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	129, // 249: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	133, // 250: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	131, // 251: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	228, // [228:252] is the sub-list for method output_type
-	204, // [204:228] is the sub-list for method input_type
-	204, // [204:204] is the sub-list for extension type_name
-	204, // [204:204] is the sub-list for extension extendee
-	0,   // [0:204] is the sub-list for field type_name
+	20,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
+	21,  // 44: raftboard.v1.ReadRequest.graph:type_name -> raftboard.v1.GraphQuery
+	22,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
+	23,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
+	24,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
+	164, // 48: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	165, // 49: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	15,  // 50: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	166, // 51: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	167, // 52: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	168, // 53: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	26,  // 54: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	65,  // 55: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	27,  // 56: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	27,  // 57: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	27,  // 58: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	27,  // 59: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	29,  // 60: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	31,  // 61: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	32,  // 62: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	169, // 63: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	167, // 64: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	34,  // 65: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	27,  // 66: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	36,  // 67: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	38,  // 68: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	170, // 69: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	152, // 70: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 71: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	168, // 72: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	59,  // 73: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	60,  // 74: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	62,  // 75: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	63,  // 76: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	64,  // 77: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	70,  // 78: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	71,  // 79: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	72,  // 80: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	78,  // 81: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	93,  // 82: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	80,  // 83: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	82,  // 84: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	81,  // 85: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	89,  // 86: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	90,  // 87: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	77,  // 88: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	66,  // 89: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	67,  // 90: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	25,  // 91: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	84,  // 92: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	87,  // 93: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	85,  // 94: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	86,  // 95: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	88,  // 96: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	56,  // 97: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	171, // 98: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	172, // 99: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	173, // 100: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	174, // 101: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	175, // 102: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	176, // 103: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	177, // 104: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	178, // 105: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	179, // 106: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	180, // 107: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	40,  // 108: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	181, // 109: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 110: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 111: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	28,  // 112: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	30,  // 113: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	33,  // 114: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	35,  // 115: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	37,  // 116: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	182, // 117: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	183, // 118: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	184, // 119: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	185, // 120: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	182, // 121: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	185, // 122: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	61,  // 123: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	182, // 124: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	183, // 125: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	185, // 126: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	65,  // 127: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	183, // 128: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	169, // 129: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	167, // 130: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	183, // 131: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 132: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	69,  // 133: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	68,  // 134: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	169, // 135: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	186, // 136: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	187, // 137: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	167, // 138: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	188, // 139: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	73,  // 140: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	189, // 141: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	167, // 142: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	186, // 143: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	190, // 144: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	75,  // 145: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	74,  // 146: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	191, // 147: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	184, // 148: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	192, // 149: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 150: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	182, // 151: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	182, // 152: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	76,  // 153: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	79,  // 154: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	193, // 155: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	185, // 156: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	182, // 157: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	185, // 158: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	83,  // 159: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	92,  // 160: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	182, // 161: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	194, // 162: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	195, // 163: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	196, // 164: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	197, // 165: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	84,  // 166: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	198, // 167: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	92,  // 168: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	91,  // 169: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	191, // 170: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	199, // 171: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	200, // 172: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	183, // 173: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 174: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 175: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	95,  // 176: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	94,  // 177: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 178: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	58,  // 179: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	97,  // 180: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	96,  // 181: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 182: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	165, // 183: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	102, // 184: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	182, // 185: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	103, // 186: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	104, // 187: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	106, // 188: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	152, // 189: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	98,  // 190: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	99,  // 191: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	105, // 192: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	186, // 193: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	182, // 194: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	109, // 195: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	110, // 196: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	111, // 197: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	201, // 198: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	193, // 199: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 200: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 201: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	79,  // 202: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	114, // 203: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	115, // 204: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 205: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 206: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 207: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	202, // 208: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	203, // 209: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	202, // 210: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	134, // 211: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	202, // 212: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 213: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	202, // 214: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	134, // 215: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	202, // 216: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	202, // 217: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	134, // 218: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	202, // 219: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	151, // 220: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	141, // 221: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	152, // 222: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 223: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	142, // 224: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	152, // 225: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 226: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 227: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 228: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 229: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 230: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 231: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 232: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 233: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	116, // 234: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	118, // 235: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	120, // 236: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	122, // 237: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	124, // 238: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	126, // 239: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	128, // 240: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	130, // 241: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	132, // 242: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	135, // 243: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	137, // 244: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	139, // 245: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	141, // 246: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	143, // 247: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	145, // 248: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	149, // 249: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	147, // 250: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 251: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 252: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 253: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 254: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 255: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 256: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 257: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	117, // 258: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	119, // 259: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	121, // 260: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	123, // 261: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	125, // 262: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	127, // 263: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	129, // 264: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	131, // 265: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	133, // 266: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	136, // 267: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	138, // 268: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	140, // 269: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	142, // 270: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	144, // 271: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	146, // 272: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	150, // 273: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	148, // 274: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	251, // [251:275] is the sub-list for method output_type
+	227, // [227:251] is the sub-list for method input_type
+	227, // [227:227] is the sub-list for extension type_name
+	227, // [227:227] is the sub-list for extension extendee
+	0,   // [0:227] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -12057,9 +13654,14 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Members)(nil),
 		(*ReadRequest_Rules)(nil),
 		(*ReadRequest_Endings)(nil),
+		(*ReadRequest_Failures)(nil),
+		(*ReadRequest_Graph)(nil),
+		(*ReadRequest_Workers)(nil),
+		(*ReadRequest_Activity)(nil),
+		(*ReadRequest_Forecast)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[39].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[56].OneofWrappers = []any{
 		(*ReadResponse_Get)(nil),
 		(*ReadResponse_History)(nil),
 		(*ReadResponse_List)(nil),
@@ -12099,24 +13701,29 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Members)(nil),
 		(*ReadResponse_Rules)(nil),
 		(*ReadResponse_Endings)(nil),
+		(*ReadResponse_Failures)(nil),
+		(*ReadResponse_Graph)(nil),
+		(*ReadResponse_Workers)(nil),
+		(*ReadResponse_Activity)(nil),
+		(*ReadResponse_Forecast)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[54].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[75].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[92].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[77].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[94].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[79].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[96].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[80].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -12124,19 +13731,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[89].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[106].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[109].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[126].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   132,
+			NumMessages:   149,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
