@@ -64,6 +64,16 @@ func Lease(row *wirepb.LeaseRow) Object {
 	}
 	o.AddSet("needs", l.GetNeeds())
 	o.AddSet("unmet_needs", l.GetUnmet())
+	o.AddSet("for", l.GetAssignee())
+	o.AddSet("after", l.GetAfter())
+	if l.GetAwaiting() {
+		o.AddSet("blocked_by", row.GetBlockedBy())
+	}
+	o.AddSet("held_back", row.GetHeldBack())
+	o.AddSet("rule", row.GetRule())
+	o.AddSet("retried", Retried(l.GetRetried()))
+	o.AddSet("time_limit_ms", l.GetTimeLimitMs())
+	o.AddSet("poster", l.GetPoster())
 	o.AddSet("partial_refs", l.GetPartialRefs())
 	o.AddSet("partial_omitted", l.GetPartialOmitted())
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {

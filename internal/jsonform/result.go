@@ -47,6 +47,11 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("previous", Previous(r.GetPrevious()))
 	o.AddSet("posted_version", r.GetPostedVersion())
 	o.AddSet("needs", Needs(r.GetNeeds()))
+	o.AddSet("retried", Retried(r.GetRetried()))
+	o.AddSet("time_limit_in_ms", r.GetTimeLimitInMs())
+	o.AddSet("rule", r.GetRule())
+	o.AddSet("open", r.GetOpen())
+	o.AddSet("cancelled", r.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED)
 	if e := r.GetYourLease(); e != nil {
 		o.Add("your_lease", Ended([]*boardpb.Ended{e})[0])
 	}
@@ -133,8 +138,11 @@ func Counts(c *boardpb.NamespaceCounts) Object {
 	}
 	var o Object
 	o.AddSet("pattern", c.GetPattern())
-	return append(o, Obj("entries", c.GetEntries(), "ready", c.GetReady(), "held", c.GetHeld(),
+	o = append(o, Obj("entries", c.GetEntries(), "ready", c.GetReady(), "held", c.GetHeld(),
 		"delayed", c.GetDelayed(), "parked", c.GetParked(), "done", c.GetDone(), "blocked", c.GetBlocked())...)
+	o.AddSet("cancelled", c.GetCancelled())
+	o.AddSet("assigned", c.GetAssigned())
+	return o
 }
 
 // File is what an answer says of files.

@@ -21,7 +21,7 @@ func Stats(board string, rev uint64, s *wirepb.StatsAnswer) Object {
 	for _, e := range s.GetPersistentConflicts() {
 		conflicts = append(conflicts, Event(e))
 	}
-	return Obj("board", board, "rev", rev, "oldest_rev", s.GetOldestRev(), "keys", s.GetKeys(), "bytes",
+	o := Obj("board", board, "rev", rev, "oldest_rev", s.GetOldestRev(), "keys", s.GetKeys(), "bytes",
 		s.GetLiveBytes(),
 		"loops_active", s.GetLoopsActive(), "sets", c.GetSets(), "appends", c.GetAppends(), "deletes", c.GetDeletes(),
 		"conflicts", c.GetConflicts(), "conflict_rate", ConflictRate(s), "persistent_conflicts", c.GetPersistentConflicts(),
@@ -30,6 +30,8 @@ func Stats(board string, rev uint64, s *wirepb.StatsAnswer) Object {
 		"notes_suppressed", c.GetNotesSuppressed(), "parked", parked, "parks", c.GetParks(), "namespaces", list,
 		"cross_reads", c.GetCrossReads(), "reads_dropped", c.GetReadsDropped(), "read_pairs", pairs,
 		"newest_persistent_conflicts", conflicts, "advice", append([]string{}, s.GetAdvice()...))
+	o.AddSet("cancelled", CancelledNow(s))
+	return o
 }
 
 // ConflictRate is conflicts among all attempts to set.
@@ -45,6 +47,14 @@ func ConflictRate(s *wirepb.StatsAnswer) float64 {
 func ParkedNow(s *wirepb.StatsAnswer) (n uint64) {
 	for _, ns := range s.GetNamespaces() {
 		n += ns.GetParked()
+	}
+	return n
+}
+
+// CancelledNow counts the cancelled items of all namespaces.
+func CancelledNow(s *wirepb.StatsAnswer) (n uint64) {
+	for _, ns := range s.GetNamespaces() {
+		n += ns.GetCancelled()
 	}
 	return n
 }

@@ -31,7 +31,7 @@ type (
 		Append   *txnWrite    `json:"append"`
 		Delete   *txnDelete   `json:"delete"`
 		Claim    *txnClaim    `json:"claim"`
-		Release  *txnLease    `json:"release"`
+		Release  *txnRelease  `json:"release"`
 		Complete *txnComplete `json:"complete"`
 		Fail     *txnFail     `json:"fail"`
 
@@ -66,6 +66,12 @@ type (
 		TTLMS       *int64 `json:"ttl_ms"`
 		Takeover    bool   `json:"takeover"`
 		MaxAttempts uint32 `json:"max_attempts"`
+		TimeLimitMS int64  `json:"time_limit_ms"`
+	}
+	txnRelease struct {
+		Key          string `json:"key"`
+		Generation   uint64 `json:"generation"`
+		RetryAfterMS int64  `json:"retry_after_ms"`
 	}
 	txnComplete struct {
 		Key        string          `json:"key"`
@@ -184,10 +190,11 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 		out.Op, n = &boardpb.TxnOp_Delete{Delete: &boardpb.Delete{Key: d.Key, Generation: d.Generation}}, n+1
 	}
 	if c := o.Claim; c != nil {
-		out.Op, n = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover, MaxAttempts: c.MaxAttempts}}, n+1
+		out.Op, n = &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: c.Key, DurationMs: c.TTLMS, Takeover: c.Takeover, MaxAttempts: c.MaxAttempts,
+			TimeLimitMs: c.TimeLimitMS}}, n+1
 	}
 	if l := o.Release; l != nil {
-		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation}}, n+1
+		out.Op, n = &boardpb.TxnOp_Release{Release: &boardpb.Release{Key: l.Key, Generation: l.Generation, RetryAfterMs: l.RetryAfterMS}}, n+1
 	}
 	if c := o.Complete; c != nil {
 		out.Op, n = &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: c.Key, Generation: c.Generation, Result: c.Result,

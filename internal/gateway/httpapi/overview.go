@@ -26,7 +26,7 @@ func overviewRoutes() group {
 		"Stats": `board rev:int oldest_rev:int keys:int bytes:int loops_active:int sets:int appends:int deletes:int conflicts:int
 			conflict_rate:number persistent_conflicts:int claims:int reclaims:int expiries:int late_renewals:int completes:int
 			fence_rejections:int refusals:int notes_suppressed:int parked:int parks:int namespaces:[NamespaceStats] cross_reads:int
-			reads_dropped:int read_pairs:[ReadPair] newest_persistent_conflicts:[Event] advice:[string]`,
+			reads_dropped:int read_pairs:[ReadPair] newest_persistent_conflicts:[Event] advice:[string] cancelled?:int`,
 		"NamespaceStats": `...Counts conflicts?:int reclaims?:int expiries?:int heard_afterwards?:int fence_rejections?:int samples?:int
 			p95_ms?:int default_lease_ms?:int`,
 		"RoomUse":  "principal namespace bytes:int records:int largest_key? largest_key_bytes?:int",

@@ -1,0 +1,70 @@
+package jsonform
+
+import (
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Steered counts what a cancel, retry or edit did, or would do.
+func Steered(s client.Steered, dryRun bool) Object {
+	o := Obj("outcome", "ok", "changed", s.Changed)
+	o.AddSet("dependents", s.Dependents)
+	o.AddSet("held", s.Held)
+	o.AddSet("forbidden", s.Forbidden)
+	o.AddSet("skipped", s.Skipped)
+	o.AddSet("dry_run", dryRun)
+	return o
+}
+
+// Retried says why an item came back. It is nil for nil.
+func Retried(r *boardpb.Retried) Object {
+	if r == nil {
+		return nil
+	}
+	o := Obj("by", r.By)
+	o.AddSet("note", r.Note)
+	o.AddSet("result_ref", r.ResultRef)
+	o.AddSet("worker", r.Worker)
+	return o
+}
+
+// Rule is the rule of one pattern.
+func Rule(row *wirepb.RuleRow) Object {
+	r := row.GetRule()
+	o := Obj("pattern", r.GetPattern(), "paused", r.GetPaused())
+	o.AddSet("max_running", r.GetMaxRunning())
+	if rate := r.GetRate(); rate.GetCount() > 0 {
+		o.Add("rate", Obj("count", rate.Count, "per_ms", rate.PerMs))
+	}
+	o.Add("open", r.GetOpen())
+	o.Add("running", row.GetRunning())
+	o.AddSet("recent_grants", row.GetRecentGrants())
+	o.AddSet("holds_back", row.GetHoldsBack())
+	o.Add("author", r.GetAuthor())
+	o.AddSet("reason", r.GetReason())
+	o.AddSet("changed_at", Time(r.GetWallMs()))
+	o.AddSet("counts", Counts(row.GetCounts()))
+	return o
+}
+
+// Rules is a list of rules.
+func Rules(rev uint64, rows []*wirepb.RuleRow) Object {
+	return Obj("rev", rev, "rules", Each(rows, Rule))
+}
+
+// QueueSet is the answer to changing a rule, with the rules that overlap its pattern afterwards.
+func QueueSet(res *boardpb.Result, rows []*wirepb.RuleRow) Object {
+	o := Obj("outcome", "ok", "changed", res.GetTally().GetChanged())
+	o.AddSet("replayed", res.GetReplayed())
+	o.Add("rules", Each(rows, Rule))
+	return o
+}
+
+// QueueSteering has the members that say how a queue is steered. They are absent if it is not.
+func QueueSteering(q *wirepb.QueueAnswer) (o Object) {
+	o.AddSet("open", q.GetOpen())
+	o.AddSet("for_others", q.GetForOthers())
+	o.AddSet("rules", Each(q.GetRules(), Rule))
+	return o
+}
