@@ -184,11 +184,11 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, file *backlo
 		check.explain(items)
 		return nil
 	}
-	progress, began := a.newProgressLine(), time.Now()
+	progress, began := a.console.NewProgressLine(), time.Now()
 	defer a.console.ShowProgress("")
 	opts.Progress = func(p client.Posted) {
 		sent := p.New + p.Existing
-		progress.update("posting: %d of %d rows, %.0f a second", sent, len(items), float64(sent)/time.Since(began).Seconds())
+		progress.Update("posting: %d of %d rows, %.0f a second", sent, len(items), float64(sent)/time.Since(began).Seconds())
 	}
 	return check.board.PostAll(ctx, items, opts)
 }

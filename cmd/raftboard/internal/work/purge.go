@@ -49,8 +49,8 @@ func (a *app) purge(ctx context.Context, pattern string, opts client.PurgeOption
 	summary := func(p client.Purged) string {
 		return fmt.Sprintf("%s %s and %s (%s)", did, cli.CountOf(p.Items, "item"), cli.CountOf(p.Results, "result key"), render.Bytes(p.Bytes))
 	}
-	progress := a.newProgressLine()
-	opts.Progress = func(p client.Purged) { progress.update("%s so far", summary(p)) }
+	progress := a.console.NewProgressLine()
+	opts.Progress = func(p client.Purged) { progress.Update("%s so far", summary(p)) }
 	total, err := b.Purge(ctx, pattern, opts)
 	a.console.ShowProgress("")
 	text := summary(total)

@@ -27,9 +27,9 @@ type app struct {
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
-	return []*cobra.Command{a.postCommand(), a.notingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
-		a.completeCommand(), a.failCommand(), a.notingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
-		a.loopCommand(), a.runCommand(), a.notingNested(a.resultsCommand()), a.notingNested(a.purgeCommand())}
+	return []*cobra.Command{a.postCommand(), remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
+		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
+		a.loopCommand(), a.runCommand(), remote.NotingNested(a.resultsCommand()), remote.NotingNested(a.purgeCommand())}
 }
 
 // claimFlags are shared by claim and run.
@@ -305,7 +305,8 @@ raftboard fail claims/fetch --loop $LOOP --reason "rate limit" --retry-after 5m`
 
 func (a *app) reopenCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "reopen KEY", Short: "Put a finished item back in the queue",
-		Long: `It needs the orchestrator or operator role.`,
+		Long: `It needs the orchestrator or operator role. "raftboard retry PATTERN --status done" does the same for
+many items, and can pass a note to the next claimant.`,
 		Example: `raftboard run --claim claims/report -- true
 raftboard reopen claims/report`,
 		Args: cobra.ExactArgs(1),
@@ -320,9 +321,9 @@ raftboard reopen claims/report`,
 func (a *app) unparkCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "unpark KEY", Short: "Put a parked item back in the queue, with fresh attempts",
 		Long: `A parked item is out of the queue, because it used up its attempts or its worker parked it.
-"raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.`,
-		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky
-raftboard claims 'claims/*' --parked -o name | xargs -I KEY raftboard unpark KEY`,
+"raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.
+"raftboard retry PATTERN" does the same for many items, and can pass a note to the next claimant.`,
+		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.lease(ctx, "unparked", args[0],

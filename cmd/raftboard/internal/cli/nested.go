@@ -1,4 +1,4 @@
-package work
+package cli
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
-	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/internal/hint"
 )
 
@@ -18,20 +17,20 @@ const (
 	nestedNoteStaleTimeout = 3 * time.Second
 )
 
-// notingNested makes a command whose first argument is a pattern say when that pattern leaves nested items out.
-func (a *app) notingNested(c *cobra.Command) *cobra.Command {
+// NotingNested makes a command whose first argument is a pattern say when that pattern leaves nested items out.
+func (rem *Remote) NotingNested(c *cobra.Command) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && strings.HasSuffix(args[0], "/*") {
-			a.noteNested(cmd.Context(), args[0])
+			rem.noteNested(cmd.Context(), args[0])
 		}
 		return run(cmd, args)
 	}
 	return c
 }
 
-func (a *app) noteNested(ctx context.Context, pattern string) {
-	b, err := a.remote.Board(ctx)
+func (rem *Remote) noteNested(ctx context.Context, pattern string) {
+	b, err := rem.Board(ctx)
 	if err != nil {
 		return
 	}
@@ -44,8 +43,8 @@ func (a *app) noteNested(ctx context.Context, pattern string) {
 		below, _, _ = b.Queue(stale, pattern+"/**", client.ReadOptions{Consistency: client.Stale})
 	}
 	c := below.GetCounts()
-	if n := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() + c.GetParked() + c.GetDone(); n > 0 {
-		a.console.Warn("note: %s is one level and leaves out %s; %s matches them too", hint.Quote(pattern),
-			cli.CountOf(n, "nested item"), hint.Quote(pattern+"*"))
+	if n := c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() + c.GetParked() + c.GetCancelled() + c.GetDone(); n > 0 {
+		rem.console.Warn("note: %s is one level and leaves out %s; %s matches them too", hint.Quote(pattern),
+			CountOf(n, "nested item"), hint.Quote(pattern+"*"))
 	}
 }
