@@ -6,6 +6,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/stepkey"
 )
 
 // maxSelectedKeys is how many keys one command may name.
@@ -110,7 +111,7 @@ func keyList(keys *[]string) *boardpb.KeyList {
 	return &boardpb.KeyList{Keys: *keys}
 }
 
-// steer sends the steps of one operation. The caller's idempotency key identifies the first one.
+// steer sends the steps of one operation. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	from, upToRev := "", items.UpToRev
 	for rest := items.Keys; ; {
@@ -129,7 +130,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		if items.Progress != nil {
 			items.Progress(total)
 		}
-		ctx, from, upToRev = WithIdempotencyKey(ctx, ""), res.GetKey(), res.GetVersion()
+		ctx, from, upToRev = WithIdempotencyKey(ctx, stepkey.Next(stringFrom(ctx, identityKey))), res.GetKey(), res.GetVersion()
 		if from == "" {
 			if rest = rest[len(part):]; len(rest) == 0 {
 				return total, nil

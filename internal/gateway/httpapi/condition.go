@@ -11,7 +11,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
+	"raftboard/internal/stepkey"
 )
 
 // etag names a version. It includes the incarnation because a restored board reuses version numbers.
@@ -149,7 +149,7 @@ func (c condition) write(q *request, send func(version uint64) (*boardpb.Result,
 		}
 		version = res.Version
 		if q.idempotencyKey != "" {
-			q.useIdempotencyKey(lease.NextKey(q.idempotencyKey))
+			q.useIdempotencyKey(stepkey.Next(q.idempotencyKey))
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/stepkey"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -158,7 +158,7 @@ func purgeItems(q *request, in *struct {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
 	var total client.Purged
-	for key, after := q.idempotencyKey, ""; ; key = lease.NextKey(key) {
+	for key, after := q.idempotencyKey, ""; ; key = stepkey.Next(key) {
 		op := &boardpb.Purge{Pattern: in.Pattern, State: state, OlderThanMs: in.OlderThan, KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
 		res, err := q.bulkStep(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
 		if err != nil {

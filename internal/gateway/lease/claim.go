@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
 	"raftboard/internal/planted"
+	"raftboard/internal/stepkey"
 )
 
 const (
@@ -140,9 +141,9 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 		case err != nil:
 			return nil, err
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED: // an earlier try left the line
-			c.key = NextKey(c.key)
+			c.key = stepkey.Next(c.key)
 		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
-			c.key, c.after = NextKey(c.key), res.Next
+			c.key, c.after = stepkey.Next(c.key), res.Next
 		default:
 			return res, nil
 		}

@@ -8,6 +8,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/stepkey"
 )
 
 func finishTool() Tool {
@@ -105,7 +106,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	res, err := store(a.Caller, key)
 	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // the item's key is too long to go inside another
 		who := a.Caller
-		who.Key = lease.NextKey(who.Key)
+		who.Key = stepkey.Next(who.Key)
 		res, err = store(who, h.Key)
 	}
 	if err != nil {
