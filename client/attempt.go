@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,8 @@ const (
 	AttemptParked    AttemptOutcome = "parked"     // it failed, and waits for an operator
 	AttemptGivenBack AttemptOutcome = "given back" // nothing is wrong with the item
 	AttemptLost      AttemptOutcome = "lost"       // the lease ended first, or the board did not answer
+	AttemptCancelled AttemptOutcome = "cancelled"  // somebody cancelled the item, and no result was stored
+	AttemptPostponed AttemptOutcome = "postponed"  // the item comes back after a delay, and the attempt does not count
 )
 
 // closingTime bounds the last word about an item whose work is over: long enough to sit
@@ -36,8 +39,9 @@ const (
 const closingTime = time.Minute
 
 // Finish ends the work on an item as Board.Work does when its function returns done and failure. It
-// completes the item, fails it so that it is free after retryAfter, parks it for a Permanent failure, or
-// gives it back for one that wraps ErrStopWork. It sends nothing once ctx has ended.
+// completes the item, fails it so that it is free after retryAfter, parks it for a Permanent failure, postpones
+// it for one that RetryAfter made, or gives it back for one that wraps ErrStopWork. An attempt that is over its
+// time limit fails, whatever it returned. Finish sends nothing once ctx has ended, or the item is known to be cancelled.
 //
 // The Result answers the command that ended the lease; it is nil if none did. The error is the first
 // refusal, so both are set if the board refuses a result and Finish then fails, parks or gives back the item.
@@ -46,10 +50,11 @@ func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
 	w.stopClaiming() // this is the last item of a worker that drains
 	w.noGrace.Store(true)
+	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
 		if refused == nil {
 			res = got
-		} else if err == nil && !errors.Is(refused, ErrNotActive) { // feature level 1 fails what it cannot park
+		} else if err == nil && (postpones || !errors.Is(refused, ErrNotActive)) { // feature level 1 fails what it cannot park
 			err = refused
 		}
 	}
@@ -59,23 +64,42 @@ func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter
 
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
+	if errors.Is(err, ErrStopWork) {
+		w.stop(err)
+	}
+	if ended, over := w.overruled(lease); over {
+		return ended, nil
+	}
 	if err != nil {
 		return w.settle(lease, err), nil
 	}
 	return w.complete(holding, lease, done)
 }
 
+// overruled ends an attempt that was cancelled or ran out of time. What its function returned does not matter then.
+func (w *worker) overruled(lease *Lease) (_ Attempt, over bool) {
+	switch e := lease.Ended(); {
+	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock: // the board may take another second
+		return w.fail(lease, lease.overdue()), true
+	case lossError(e.Cause) != ErrLost:
+		return w.lookUp(lease, lossError(e.Cause)), true
+	}
+	return Attempt{}, false
+}
+
 // settle ends a lease whose work function returned an error.
 func (w *worker) settle(lease *Lease, err error) Attempt {
+	later, postpones := errors.AsType[retryAfterError](err)
 	switch {
 	case errors.Is(err, ErrStopWork):
-		w.stop(err)
 		return w.giveBack(lease, err)
 	case errors.Is(context.Cause(lease.Context()), ErrLost):
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			return w.lookUp(lease, err) // a renewal found it ended, perhaps by a process that the function started
 		}
 		return lease.attemptWith(AttemptLost, err)
+	case postpones:
+		return w.postpone(lease, later.delay, err)
 	case w.working.Err() != nil:
 		return w.giveBack(lease, ErrAborted)
 	}
@@ -132,13 +156,17 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 			return lease.attemptWith(AttemptParked, cause)
 		}
 	}
+	pause := w.retryAfter(lease)
+	if later, ok := errors.AsType[retryAfterError](cause); ok {
+		pause = later.delay
+	}
 	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
-		return lease.Fail(ctx, reason, w.retryAfter(lease))
+		return lease.Fail(ctx, reason, pause)
 	})
 	if err != nil {
 		return w.lookUp(lease, err)
 	}
-	if w.record(lease).GetState() == boardpb.LeaseState_LEASE_STATE_PARKED { // by the namespace's max_attempts
+	if w.record(lease).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
@@ -208,7 +236,8 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 		if p.Generation != lease.Generation() {
 			continue
 		}
-		parked := record.State == boardpb.LeaseState_LEASE_STATE_PARKED && record.Generation == p.Generation
+		latest := record.Generation == p.Generation
+		parked := latest && record.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
 		switch p.EndedBy {
 		case boardpb.EndedBy_ENDED_BY_COMPLETED:
 			return lease.attemptWith(AttemptDone, nil)
@@ -216,17 +245,41 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 			if parked {
 				return lease.attemptWith(AttemptParked, errors.New(record.Reason))
 			}
-			return lease.attemptWith(AttemptGivenBack, nil)
-		case boardpb.EndedBy_ENDED_BY_FAILED:
-			if parked {
-				return lease.attemptWith(AttemptParked, errors.New(p.Reason))
+			if latest && record.FreeTMs > 0 {
+				return lease.attemptWith(AttemptPostponed, RetryAfter(time.Duration(record.FreeTMs-p.EndedTMs)*time.Millisecond, nil))
 			}
-			return lease.attemptWith(AttemptFailed, errors.New(p.Reason))
+			return lease.attemptWith(AttemptGivenBack, nil)
+		case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+			cause := errors.New(p.Reason)
+			if p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
+				cause = explained{p.Reason, ErrTimeLimit}
+			}
+			if parked {
+				return lease.attemptWith(AttemptParked, cause)
+			}
+			return lease.attemptWith(AttemptFailed, cause)
+		case boardpb.EndedBy_ENDED_BY_CANCELLED:
+			return lease.attemptWith(AttemptCancelled, explained{p.Reason, ErrItemCancelled})
 		}
+	}
+	switch lease.Ended().Cause { // the record is gone, or the board did not answer
+	case boardpb.EndedBy_ENDED_BY_CANCELLED:
+		return lease.attemptWith(AttemptCancelled, ErrItemCancelled)
+	case boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		return lease.attemptWith(AttemptFailed, lease.overdue())
 	}
 	w.report(err)
 	return lease.attemptWith(AttemptLost, err)
 }
+
+// explained is one of this package's errors in the words of the board, if it has any.
+type explained struct {
+	reason string
+	kind   error
+}
+
+func (e explained) Error() string { return cmp.Or(e.reason, e.kind.Error()) }
+func (e explained) Unwrap() error { return e.kind }
 
 // record reads the board's record of a leased key. It returns nil if no answer comes soon.
 func (w *worker) record(lease *Lease) *boardpb.Lease {

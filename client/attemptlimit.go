@@ -66,6 +66,10 @@ var errNoReturn = errors.New("the work function panicked or called runtime.Goexi
 // abandon ends an attempt whose function did not return. Its slot is gone, so the worker stops.
 func (w *worker) abandon(lease *Lease) {
 	w.stop(fmt.Errorf("%s: %w", lease.Key(), errNoReturn))
+	if ended, over := w.overruled(lease); over {
+		w.attemptEnded(ended)
+		return
+	}
 	if lease.Context().Err() != nil {
 		w.attemptEnded(w.lookUp(lease, errNoReturn))
 		return

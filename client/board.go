@@ -38,6 +38,7 @@ type Board struct {
 	phasesRead  map[string]uint64     // the versions of completed phases that this handle was shown
 
 	lines       waitLines
+	polling     bool                      // pollEndings has a goroutine; guarded by mu
 	notCombined atomic.Pointer[time.Time] // when the cluster last refused to complete and claim in one command
 }
 

@@ -20,14 +20,18 @@ type ClaimOptions struct {
 	// MaxAttempts makes the board park the item if Lease.Attempt is at least this and the lease ends without a
 	// completion or a refund. 0 is no limit. Below feature level 3, a claim with a limit returns ErrNotActive.
 	MaxAttempts uint32
+	// TimeLimit fails the attempt this long after the grant, however often the lease is renewed. The lease's context
+	// then ends with ErrTimeLimit. 0 is no limit. Below feature level 3, a claim with a limit returns ErrNotActive.
+	TimeLimit time.Duration
 }
 
 // Claim asks for the lease of a key. Granted, it returns a *Lease that is kept alive;
 // held, done and not_ready are outcomes in the Result, with a nil Lease.
 //
-// With ClaimOptions.Wait a claim whose key is held, delayed or not there to be taken waits on the
+// With ClaimOptions.Wait a claim whose key is held, delayed, blocked, paused or at a limit waits on the
 // board, in the order of arrival, across changes of the leader and lost connections. It is
 // granted in the commit that frees the key. If that does not come in time, the outcome is timeout.
+// It does not wait for an item that is parked, cancelled or assigned to another name.
 // When the board has no room for another wait, the claim polls instead, behind those that wait there.
 // The client confirms a grant that it waited for. If the program has died meanwhile, the key is free
 // again within 5 s and has used no attempt; that needs feature level 2.
@@ -37,7 +41,8 @@ type ClaimOptions struct {
 // ctx ends while the claim's outcome is unknown, the client finds out and gives a grant
 // back that nobody awaits.
 func (l *Loop) Claim(ctx context.Context, key string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
-	op := &boardpb.Claim{Key: key, DurationMs: millis(opts.Duration), Takeover: opts.Takeover, MaxAttempts: opts.MaxAttempts}
+	op := &boardpb.Claim{Key: key, DurationMs: millis(opts.Duration), Takeover: opts.Takeover, MaxAttempts: opts.MaxAttempts,
+		TimeLimitMs: wholeMillis(opts.TimeLimit)}
 	return l.claim(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}})
 }
 
@@ -49,17 +54,20 @@ func (l *Loop) ClaimAll(ctx context.Context, keys []string, opts ClaimOptions) (
 		return nil, nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "keys",
 			Message: "keys: an empty list claims nothing", Hint: "name the keys to claim"}}
 	}
-	op := &boardpb.Claim{Keys: keys, DurationMs: millis(opts.Duration), Takeover: opts.Takeover, MaxAttempts: opts.MaxAttempts}
+	op := &boardpb.Claim{Keys: keys, DurationMs: millis(opts.Duration), Takeover: opts.Takeover, MaxAttempts: opts.MaxAttempts,
+		TimeLimitMs: wholeMillis(opts.TimeLimit)}
 	return l.claimAny(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}})
 }
 
 // ClaimNext asks for the first claimable posted item that matches pattern; none is the
-// outcome timeout, with the namespace's counts. The rest is as in Claim.
+// outcome timeout, with the namespace's counts. A wait ends early, with the Field "finished", once
+// an open queue has been finished and its last item has ended. The rest is as in Claim.
 //
 // Under WithIdempotencyKey it sends one command only. Below feature level 2 that may not reach the
 // end of a long queue: Result.Next is then set, and ClaimOptions.After continues there.
 func (l *Loop) ClaimNext(ctx context.Context, pattern string, opts ClaimOptions) (*Lease, *boardpb.Result, error) {
-	op := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), After: opts.After, MaxAttempts: opts.MaxAttempts}
+	op := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), After: opts.After, MaxAttempts: opts.MaxAttempts,
+		TimeLimitMs: wholeMillis(opts.TimeLimit)}
 	return l.claim(ctx, ctx, opts, &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: op}})
 }
 
@@ -97,6 +105,9 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 	ans, err := l.claimWithin(ctx, work, cmd, opts.Wait)
 	if err != nil {
 		return nil, nil, err
+	}
+	if timeLimitOf(cmd) != 0 {
+		nameInactive(ans.result, "a time limit")
 	}
 	res, err := l.c.strict(refusal(ans.result))
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK {

@@ -17,7 +17,8 @@ type NextOptions struct {
 	Duration time.Duration // of the next lease; 0: the namespace's default
 	Timeout  time.Duration // bounds the call; 0: Config.Timeout, or the deadline of ctx
 
-	MaxAttempts uint32 // of the next item, as in ClaimOptions
+	MaxAttempts uint32        // of the next item, as in ClaimOptions
+	TimeLimit   time.Duration // of the next item, as in ClaimOptions
 }
 
 // CompleteAndClaimNext is Complete and then Loop.ClaimNext, in one commit. The claim does not wait, and
@@ -38,7 +39,8 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 		ctx, cancel = context.WithTimeout(ctx, opts.Timeout)
 		defer cancel()
 	}
-	claim := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), MaxAttempts: opts.MaxAttempts}
+	claim := &boardpb.ClaimNext{Pattern: pattern, DurationMs: millis(opts.Duration), MaxAttempts: opts.MaxAttempts,
+		TimeLimitMs: wholeMillis(opts.TimeLimit)}
 	next, res, err := l.completeWith(ctx, work, done, claim)
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || len(res.Results) > 0 {
 		return next, res, err
@@ -65,7 +67,7 @@ func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardp
 		if ownKey || !errors.Is(err, ErrNotActive) && !errors.Is(err, ErrLimitKeys) {
 			return next, res, err
 		}
-		if claim.MaxAttempts == 0 || errors.Is(err, ErrLimitKeys) { // else the cluster may only have refused the limit
+		if claim.MaxAttempts == 0 && claim.TimeLimitMs == 0 || errors.Is(err, ErrLimitKeys) { // else the cluster may only have refused a limit
 			b.notCombined.Store(new(time.Now()))
 		}
 	}

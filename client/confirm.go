@@ -108,10 +108,11 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 func confirmation(cmd *boardpb.Command, key string) *boardpb.Command {
 	op := &boardpb.Claim{Key: key}
 	if next := cmd.GetClaimNext(); next != nil {
-		op.DurationMs, op.MaxAttempts = next.DurationMs, next.MaxAttempts
+		op.DurationMs, op.MaxAttempts, op.TimeLimitMs = next.DurationMs, next.MaxAttempts, next.TimeLimitMs
 	} else {
 		asked := cmd.GetClaim()
-		op.Key, op.Keys, op.DurationMs, op.MaxAttempts = asked.Key, asked.Keys, asked.DurationMs, asked.MaxAttempts
+		op.Key, op.Keys = asked.Key, asked.Keys
+		op.DurationMs, op.MaxAttempts, op.TimeLimitMs = asked.DurationMs, asked.MaxAttempts, asked.TimeLimitMs
 	}
 	return &boardpb.Command{Op: &boardpb.Command_Claim{Claim: op}}
 }

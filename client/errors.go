@@ -141,9 +141,27 @@ var (
 	ErrClosed = errors.New("client is closed")
 	// ErrLost is the cause of a lease's context when the lease was lost.
 	ErrLost = errors.New("lease lost")
+	// ErrItemCancelled is the cause of a lease's context when somebody cancelled its item. It also matches ErrLost.
+	ErrItemCancelled error = lostError("the item was cancelled")
+	// ErrTimeLimit is the cause of a lease's context when the attempt ran out of time. It also matches ErrLost.
+	ErrTimeLimit error = lostError("the attempt exceeded its time limit")
 	// ErrWorkEnded is the cause of a lease's context when its work ended in order.
 	ErrWorkEnded = errors.New("work under the lease ended")
 )
+
+// lostError is an ErrLost that says why.
+type lostError string
+
+func (e lostError) Error() string { return string(e) }
+func (lostError) Unwrap() error   { return ErrLost }
+
+// nameInactive makes a not_active refusal name the feature of level 3 that the caller asked for.
+// An older node can only say that it does not know a field.
+func nameInactive(res *boardpb.Result, feature string) {
+	if res.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+		res.Message = feature + " needs feature level 3: " + res.Message
+	}
+}
 
 // refusal turns a Result into what a caller gets: outcomes stay values.
 func refusal(res *boardpb.Result) (*boardpb.Result, error) {

@@ -14,7 +14,7 @@ import (
 
 // FollowOptions are the options of FollowResults. The zero value follows until the context ends.
 type FollowOptions struct {
-	// UntilEmpty ends the sequence once no matching item can finish without an operator.
+	// UntilEmpty ends the sequence once no matching item can finish without an operator, and the queue is not open.
 	UntilEmpty bool
 	// Listed is called once the items that were done at the start have been yielded. It learns how
 	// many matching items the board had removed by then, or gets nil from a node that does not count them.
@@ -22,8 +22,9 @@ type FollowOptions struct {
 }
 
 // FollowResults yields the done items of a pattern, and then every item as it is completed. Each
-// completion comes once, also when the leader changes. If an item is removed or reopened before its
-// result could be read, it comes with InputGone and ResultGone set.
+// completion comes once, also when the leader changes, so a done item that is retried comes again with its
+// new result. If an item is removed or retried before its result could be read, it comes with InputGone
+// and ResultGone set. Cancelled items do not come.
 //
 // An error ends the sequence. It is ErrCompacted if the caller fell so far behind that the board no
 // longer knows which items were completed.
@@ -135,7 +136,7 @@ func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) er
 			return err
 		case untilEmpty && len(events) == 0:
 			queue, _, err := f.b.Queue(ctx, f.pattern, ReadOptions{})
-			if err != nil && !f.outage(ctx, err) || err == nil && (WorkProgress{Queue: queue}).Left() == 0 {
+			if err != nil && !f.outage(ctx, err) || err == nil && !MoreToCome(queue) {
 				return err
 			}
 		}

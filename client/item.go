@@ -42,6 +42,10 @@ func (b *Board) InputOf(ctx context.Context, grant *boardpb.Result) ([]byte, err
 // Needs lists the items that this one needed, each with the reference of its result.
 func (l *Lease) Needs() []*boardpb.Need { return l.claimed.GetNeeds() }
 
+// Retried tells who sent the item back, with which note, and what its earlier result was. It is nil
+// if nobody did. The note is another's text, so fence it before a model reads it.
+func (l *Lease) Retried() *boardpb.Retried { return l.claimed.GetRetried() }
+
 // Attempt is the number of this attempt, from 1. Unlike Attempts, it starts again when a done item
 // is reopened.
 func (l *Lease) Attempt() uint32 { return AttemptOf(l.claimed) }
@@ -51,7 +55,7 @@ func AttemptOf(grant *boardpb.Result) uint32 {
 	return cmp.Or(grant.GetAttempt(), boardpb.AttemptByHistory(grant.GetPrevious(), grant.GetAttempts()))
 }
 
-// Park fails the item and takes it out of the queue until an operator unparks it. The cluster must
+// Park fails the item and takes it out of the queue until somebody retries it. The cluster must
 // be at feature level 2.
 func (l *Lease) Park(ctx context.Context, reason string) (*boardpb.Result, error) {
 	op := &boardpb.Fail{Key: l.Key(), Generation: l.Generation(), Reason: reason, Park: true}

@@ -32,11 +32,14 @@ type Lease struct {
 	stopFollow func() bool // stops watching the context of the work
 	lost       chan struct{}
 	inDoubt    atomic.Bool // it may have ended without the board saying so
+	grantedAt  time.Time
+	timeLimit  time.Duration // that the claim asked for
 
 	mu       sync.Mutex
 	stage    leaseStage
 	explicit bool      // a keepalive may not cover it: renewed by heartbeat
 	deadline time.Time // monotonic: before the last acknowledged renewal was sent + duration
+	limit    time.Time // when the attempt is over its time limit; zero: it has none
 	timer    *time.Timer
 	ended    Ended
 }
@@ -82,6 +85,8 @@ func (l *Lease) Loop() *Loop { return l.loop }
 
 // Context is for the work: derived from the context the claim was made with, cancelled
 // with cause ErrLost when the lease is lost, with ErrWorkEnded when the work is over.
+// Test the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
+// The client notices a cancel or a forced release within 2 s, unless the loop is manual or attached.
 func (l *Lease) Context() context.Context { return l.ctx }
 
 // Lost is closed when the lease is lost; Ended then says how.
@@ -205,6 +210,9 @@ func (l *Lease) write(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resul
 func (l *Lease) written(ans answer) (*boardpb.Result, error) {
 	res, err := refusal(ans.result)
 	if cause, over := overBy(err); over {
+		if told := ans.result.GetYourLease().GetCause(); lossError(told) != ErrLost {
+			cause = told
+		}
 		l.lose(cause, ans.result.WallMs, false)
 	}
 	// A replayed answer speaks of a renewal of unknown age.
@@ -246,11 +254,13 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	defer l.granting.Unlock()
 	if have := l.b.lease(id); have != nil && have.loop == l {
 		have.until(sentAt.Add(left))
+		have.setLimit(limitOf(g.res, sentAt))
 		return have
 	}
 	lease := &Lease{
 		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
 		duration: duration, grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
+		grantedAt: time.Now(), timeLimit: timeLimitOf(cmd), limit: limitOf(g.res, sentAt),
 		// Keepalives may not cover a lease that was let go and claimed again, nor one that Do got and nobody has confirmed.
 		explicit: g.res.Renewed || cmd.GetClaimNext().GetConfirmMs() > 0 || cmd.GetClaim().GetConfirmMs() > 0,
 	}
@@ -259,7 +269,7 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	}
 	lease.ctx, lease.cancel = context.WithCancelCause(work)
 	lease.mu.Lock() // nobody may end it before it is complete
-	lease.timer = time.AfterFunc(min(time.Until(lease.deadline), wakeCheck), lease.expire)
+	lease.timer = time.AfterFunc(lease.nextCheck(), lease.expire)
 	lease.stopFollow = context.AfterFunc(work, lease.LetGo)
 	l.b.add(lease)
 	l.mu.Lock()
@@ -268,6 +278,7 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	lease.mu.Unlock()
 	if !l.manual {
 		l.c.keeper.grew(l, sentAt.Add(lease.duration/3))
+		l.b.pollEndings()
 	}
 	return lease
 }
@@ -295,19 +306,24 @@ func (l *Lease) until(deadline time.Time) {
 		return
 	}
 	l.deadline = deadline
-	l.timer.Reset(min(time.Until(deadline), wakeCheck))
+	l.timer.Reset(l.nextCheck())
 }
 
 // wakeCheck is how soon a lease notices that the machine was suspended. Timers stand still meanwhile.
 const wakeCheck = time.Second
 
+// nextCheck is the time until expire must run. Called with l.mu held.
+func (l *Lease) nextCheck() time.Duration {
+	return min(time.Until(l.deadline), l.untilLimit(), wakeCheck)
+}
+
 // expire is the lease's own clock: it needs no server.
 func (l *Lease) expire() {
 	l.mu.Lock()
 	slept := l.loop.c.sleptSince(l.deadline)
-	left := time.Until(l.deadline) - slept
-	if l.stage == leaseLive && left > 0 {
-		l.timer.Reset(min(left, wakeCheck))
+	left, toLimit := time.Until(l.deadline)-slept, l.untilLimit()
+	if l.stage == leaseLive && min(left, toLimit) > 0 {
+		l.timer.Reset(min(left, toLimit, wakeCheck))
 		l.mu.Unlock()
 		if slept > 0 {
 			l.loop.c.keeper.hurry(l.loop)
@@ -315,7 +331,9 @@ func (l *Lease) expire() {
 		return
 	}
 	l.mu.Unlock()
-	if l.lose(boardpb.EndedBy_ENDED_BY_EXPIRED, 0, true) {
+	if toLimit <= left { // the board ends it too, so it need not be let go
+		l.lose(boardpb.EndedBy_ENDED_BY_TIME_LIMIT, 0, true)
+	} else if l.lose(boardpb.EndedBy_ENDED_BY_EXPIRED, 0, true) {
 		l.loop.addLetGo(l.For()) // the work stops: should the lease still live, it is not renewed
 	}
 }
@@ -344,12 +362,23 @@ func (l *Lease) signal(e Ended) bool {
 		return false
 	}
 	first := l.loop.b.show(l.id) // before anybody acts on the loss and hears of it again
-	l.cancel(ErrLost)
+	l.cancel(lossError(e.Cause))
 	close(l.lost)
 	if first {
 		l.loop.b.call(e)
 	}
 	return true
+}
+
+// lossError is the cause of the context of a lease that ended in this way.
+func lossError(cause boardpb.EndedBy) error {
+	switch cause {
+	case boardpb.EndedBy_ENDED_BY_CANCELLED:
+		return ErrItemCancelled
+	case boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		return ErrTimeLimit
+	}
+	return ErrLost
 }
 
 // finish ends the care for a lease whose work is over.

@@ -10,6 +10,7 @@ import (
 // PurgeOptions are the options of Purge. The zero value removes all done items with their results.
 type PurgeOptions struct {
 	Parked      bool          // remove parked items instead of done ones
+	Cancelled   bool          // remove cancelled items instead of done ones; it needs feature level 3
 	OlderThan   time.Duration // since the item ended, or since the result was written
 	KeepResults bool          // leave results and partial work that have keys of their own
 	DryRun      bool          // only count
@@ -33,14 +34,18 @@ type Purged struct {
 // The caller must be an orchestrator or an operator, and the cluster must be at feature level 2.
 func (b *Board) Purge(ctx context.Context, pattern string, opts PurgeOptions) (Purged, error) {
 	state := boardpb.LeaseState_LEASE_STATE_DONE
-	if opts.Parked {
+	if opts.Parked && opts.Cancelled {
+		return Purged{}, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "state",
+			Message: "one purge removes either parked or cancelled items", Hint: "call Purge once for each"}}
+	}
+	if opts.Parked || opts.Cancelled {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
 	var total Purged
 	err := b.withLoop(ctx, "purge", func(ctx context.Context, loop *Loop) error {
 		for after := ""; ; {
 			op := &boardpb.Purge{Pattern: pattern, State: state, OlderThanMs: opts.OlderThan.Milliseconds(), After: after,
-				DryRun: opts.DryRun, KeepResults: opts.KeepResults}
+				DryRun: opts.DryRun, KeepResults: opts.KeepResults, Cancelled: opts.Cancelled}
 			res, err := requireOK(loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}}))
 			if err != nil {
 				return err

@@ -26,3 +26,12 @@ func (b *Board) Queue(ctx context.Context, pattern string, opts ReadOptions) (*w
 	}
 	return queue, at, err
 }
+
+// MoreToCome tells whether an item of a queue can still be completed without anybody steering it, or the queue
+// is open. Unlike [WorkProgress.Left], it counts the items that are assigned to other names.
+func MoreToCome(queue *wirepb.QueueAnswer) bool { return queue.GetOpen() || canSucceed(queue) > 0 }
+
+func canSucceed(queue *wirepb.QueueAnswer) uint64 {
+	c := queue.GetCounts()
+	return c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() - min(queue.GetStuck(), c.GetBlocked())
+}

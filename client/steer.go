@@ -89,7 +89,7 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 		op := &boardpb.EditItems{Items: s, Reason: changes.Reason, Priority: changes.Priority, Assignee: changes.Assignee,
 			Value: changes.Value, Needs: keyList(changes.Needs), After: keyList(changes.After)}
 		if changes.Delay != nil {
-			op.DelayMs = new(changes.Delay.Milliseconds())
+			op.DelayMs = new(wholeMillis(*changes.Delay))
 		}
 		return &boardpb.Command{Op: &boardpb.Command_EditItems{EditItems: op}}
 	}

@@ -12,7 +12,7 @@ var (
 	ErrConflict  error = outcomeError(boardpb.Outcome_OUTCOME_CONFLICT)  // the version differs, or a guard failed
 	ErrHeld      error = outcomeError(boardpb.Outcome_OUTCOME_HELD)      // another loop has the lease or the lock
 	ErrDone      error = outcomeError(boardpb.Outcome_OUTCOME_DONE)      // the item is already finished
-	ErrNotReady  error = outcomeError(boardpb.Outcome_OUTCOME_NOT_READY) // it is delayed, blocked or parked
+	ErrNotReady  error = outcomeError(boardpb.Outcome_OUTCOME_NOT_READY) // it cannot start now, and Result.Field says why
 	ErrNotSeen   error = outcomeError(boardpb.Outcome_OUTCOME_NOT_SEEN)  // the loop has not viewed this version of the file
 	ErrEscalated error = outcomeError(boardpb.Outcome_OUTCOME_ESCALATED) // a supervisor will decide
 	ErrTimeout   error = outcomeError(boardpb.Outcome_OUTCOME_TIMEOUT)   // there was nothing to claim, or no news in time

@@ -69,7 +69,7 @@ func (l *Loop) await(ctx context.Context, cmd *boardpb.Command, timed bool, inUs
 		}
 		ans, err = ask()
 	}
-	if timed && err == nil && len(granted(cmd, ans.result)) > 0 && time.Since(ans.sentAt) > timeLeft(ans.result)/10 {
+	if timed && err == nil && len(granted(cmd, ans.result)) > 0 && time.Since(ans.sentAt) > timeToEnd(ans.result)/10 {
 		// The lease began somewhere within that time, and only the board knows where. The same
 		// command again answers what is left of it.
 		ans, err = ask()
@@ -139,13 +139,24 @@ func waiting(cmd *boardpb.Command, wait time.Duration) *boardpb.Command {
 	return cmd
 }
 
+// fieldFinished marks the timeout of a claim whose queue was open, and is now finished and empty.
+const fieldFinished = "finished"
+
 // passes tells that what is in the way of a claim may go by itself, so that waiting helps.
 func passes(res *boardpb.Result) bool {
 	switch res.GetOutcome() {
-	case boardpb.Outcome_OUTCOME_HELD, boardpb.Outcome_OUTCOME_TIMEOUT:
+	case boardpb.Outcome_OUTCOME_HELD:
 		return true
-	case boardpb.Outcome_OUTCOME_NOT_READY: // delayed or blocked, not parked
-		return res.RetryAfterMs > 0 || res.Field == "blocked"
+	case boardpb.Outcome_OUTCOME_TIMEOUT:
+		return res.Field != fieldFinished
+	case boardpb.Outcome_OUTCOME_NOT_READY:
+		switch res.Field {
+		case "blocked", "paused", "running_limit", "rate_limit":
+			return true
+		case "cancelled", "assigned":
+			return false
+		}
+		return res.RetryAfterMs > 0 // delayed, not parked
 	}
 	return false
 }

@@ -84,7 +84,7 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	cause, until := awaitedIn(ctx), time.Now().Add(wait)
 	for err == nil && passes(ans.result) {
 		cause.begin(ans.result)
-		if ans, err = l.waitInLine(ctx, work, cmd, last, until); err != nil || !lapsed(ans.result) {
+		if ans, err = l.waitInLine(ctx, work, cmd, last, until, ans.result.Open); err != nil || !lapsed(ans.result) {
 			break
 		}
 		// The grant came while this program was suspended or cut off, or a newer takeover has ended it.
@@ -96,8 +96,9 @@ func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait
 	return cause.unlessDeleted(ctx, ans), err
 }
 
-// waitInLine waits on the board if there is room, and otherwise polls. last is the command that ended the search for cmd.
-func (l *Loop) waitInLine(ctx, work context.Context, cmd, last *boardpb.Command, until time.Time) (answer, error) {
+// waitInLine waits on the board if there is room, and otherwise polls. last is the command that ended the search for cmd,
+// and wasOpen says that it found the queue open.
+func (l *Loop) waitInLine(ctx, work context.Context, cmd, last *boardpb.Command, until time.Time, wasOpen bool) (answer, error) {
 	line, leave := l.b.lines.join(cmd)
 	defer leave()
 	limited := cmd.GetClaimNext() != nil // claims of a key keep their order of arrival as far as possible
@@ -110,7 +111,7 @@ func (l *Loop) waitInLine(ctx, work context.Context, cmd, last *boardpb.Command,
 			return ans, err
 		}
 	}
-	return l.poll(ctx, work, cmd, line, until)
+	return l.poll(ctx, work, cmd, line, until, wasOpen)
 }
 
 func noRoomToWait(res *boardpb.Result) bool {
@@ -119,7 +120,7 @@ func noRoomToWait(res *boardpb.Result) bool {
 
 // poll repeats a claim until it is decided or the time is up. It always asks once more at the end,
 // so that the outcome timeout describes the board as it is then.
-func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitLine, until time.Time) (answer, error) {
+func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitLine, until time.Time, wasOpen bool) (answer, error) {
 	wait, cancel := context.WithDeadline(ctx, until)
 	defer cancel()
 	if !l.manual { // only its own polls keep a manual loop alive, so it does not queue
@@ -135,10 +136,25 @@ func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitL
 		if err != nil || !passes(ans.result) {
 			return ans, err
 		}
+		if wasOpen = wasOpen || ans.result.Open; wasOpen && !ans.result.Open && l.markFinished(ctx, cmd, ans.result) {
+			return ans, nil
+		}
 		if !time.Now().Before(until) {
 			ans.result.Outcome = boardpb.Outcome_OUTCOME_TIMEOUT
 			return ans, nil
 		}
 		_ = l.c.rest(wait, l.b.lines.pollInterval()) // the next claim reports a context or client that ended
 	}
+}
+
+// markFinished gives a polling claim the answer that the board gives to waiting ones once a finished queue is empty.
+func (l *Loop) markFinished(ctx context.Context, cmd *boardpb.Command, res *boardpb.Result) bool {
+	pattern := cmd.GetClaimNext().GetPattern()
+	queue, _, err := l.b.Queue(ctx, pattern, ReadOptions{})
+	if err != nil || MoreToCome(queue) { // after an error, the next poll asks again
+		return false
+	}
+	res.Field, res.Hint, res.HintWording = fieldFinished, "", nil
+	res.Message = "the queue " + pattern + " is finished, and its last item has ended"
+	return true
 }

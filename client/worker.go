@@ -22,13 +22,17 @@ type WorkOptions struct {
 
 	// Concurrency is how many items are worked on at once, each in a loop of its own. 0 means 1.
 	Concurrency int
-	// UntilEmpty ends Work when no item of the pattern is ready, held, delayed, or blocked by an item
-	// that can still succeed. If parked items remain, or items that need them, Work returns a *StuckError.
+	// UntilEmpty ends Work when no item of the pattern is ready, held, delayed, or blocked by an item that
+	// can still succeed, and the queue is not open. It does not wait for items that are assigned to other
+	// names. If parked or stuck items remain, Work returns a *StuckError. Cancelled items are no error.
 	UntilEmpty bool
 	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
 	// namespace's max_attempts parks items. From feature level 3 on, the board also parks the item
 	// if that attempt ends in another way, such as by the death of this process.
 	MaxAttempts uint32
+	// TimeLimit fails an attempt that takes longer, and ends its function's context with ErrTimeLimit. The board
+	// frees the item even if the function never returns. 0 is no limit. It needs feature level 3.
+	TimeLimit time.Duration
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
 	Abort <-chan struct{}
@@ -66,13 +70,14 @@ const partingTime = 3 * time.Second
 
 // Work works on items until ctx ends: it waits for the next item, runs fn, and completes the item
 // with what fn returns, or fails it with fn's error. A result that the board does not accept fails
-// the item too, and one that is too large parks it, as a Permanent error does.
+// the item too, and one that is too large parks it, as a Permanent error does. An error that
+// RetryAfter made postpones the item without using up an attempt.
 // From feature level 2 on, each completion claims the next item in the same commit.
 //
 // The end of ctx drains: Work claims nothing more, renews and finishes the items at hand, closes its
-// loops and returns nil. fn's own context ends only when its lease is lost or the work is aborted;
-// fn should then return. If fn panics or calls runtime.Goexit, its attempt fails and the worker stops.
-// The panic is not recovered.
+// loops and returns nil. fn's own context ends only when its lease is lost, its item is cancelled,
+// its time is up or the work is aborted; fn should then return. If fn panics or calls runtime.Goexit, its
+// attempt fails and the worker stops. The panic is not recovered.
 //
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
@@ -249,7 +254,8 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 }
 
 func (w *worker) claimOp() *boardpb.ClaimNext {
-	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration), MaxAttempts: w.limitToSend()}
+	return &boardpb.ClaimNext{Pattern: w.opts.Pattern, DurationMs: millis(w.opts.Duration), MaxAttempts: w.limitToSend(),
+		TimeLimitMs: wholeMillis(w.opts.TimeLimit)}
 }
 
 // next claims the next item, and waits for one if none is ready.
@@ -262,7 +268,7 @@ func (w *worker) next(holding context.Context, loop *Loop) (*Lease, error) {
 		}
 		op := w.claimOp()
 		lease, err := send(op)
-		if op.MaxAttempts > 0 && errors.Is(err, ErrNotActive) {
+		if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
 			w.limitRefused.Store(new(time.Now()))
 			return send(w.claimOp())
 		}

@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -17,33 +15,19 @@ type WorkProgress struct {
 	Failed    uint64 // includes the attempts that parked their item
 	GivenBack uint64
 	Lost      uint64
+	Cancelled uint64
+	Postponed uint64
 	Running   uint64
 	Elapsed   time.Duration
 	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
 	Queue *wirepb.QueueAnswer
 }
 
-// Left counts the items that can still succeed without an operator, including those that are held.
+// Left counts the items that can still succeed without an operator, including those that are held. It leaves
+// out the items that are assigned to other names.
 func (p WorkProgress) Left() uint64 {
-	c := p.Queue.GetCounts()
-	return c.GetReady() + c.GetHeld() + c.GetDelayed() + c.GetBlocked() - min(p.Queue.GetStuck(), c.GetBlocked())
-}
-
-// StuckError ends a Board.Work with UntilEmpty when only items remain that cannot succeed.
-type StuckError struct {
-	Pattern string
-	Parked  uint64           // items of the pattern that are parked
-	Stuck   uint64           // items of the pattern that need a parked item, directly or through others
-	Causes  []*boardpb.Lease // up to 10 of the parked items, with their reasons
-}
-
-func (e *StuckError) Error() string {
-	keys := make([]string, len(e.Causes))
-	for i, item := range e.Causes {
-		keys[i] = item.GetKey()
-	}
-	return fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d blocked by a parked item; fix and unpark %s",
-		e.Pattern, e.Parked, e.Stuck, strings.Join(keys, ", "))
+	left := canSucceed(p.Queue)
+	return left - min(p.Queue.GetForOthers(), left)
 }
 
 func (w *worker) attemptBegan() {
@@ -65,6 +49,10 @@ func (w *worker) attemptEnded(a Attempt) {
 		w.progress.GivenBack++
 	case AttemptLost:
 		w.progress.Lost++
+	case AttemptCancelled:
+		w.progress.Cancelled++
+	case AttemptPostponed:
+		w.progress.Postponed++
 	}
 	if w.opts.OnItem != nil {
 		w.opts.OnItem(a)
@@ -116,7 +104,7 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})
 	case err != nil:
 		w.stop(err)
-	case p.Left() > 0 || p.Running > 0:
+	case p.Left() > 0 || p.Running > 0 || p.Queue.GetOpen():
 	case parked+stuck > 0:
 		w.stop(&StuckError{Pattern: w.opts.Pattern, Parked: parked, Stuck: stuck, Causes: p.Queue.GetParked()})
 	default:

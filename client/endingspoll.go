@@ -1,0 +1,94 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	wirepb "raftboard/transport/pb"
+)
+
+// Keepalives can be 10 s apart, which is too long for a cancelled job to go on. So while a board handle holds
+// leases, it reads their endings in between. A read takes no commit.
+const (
+	endingsEvery = time.Second
+	// endingsAfter is the age below which a lease is not asked about, so that short jobs cost no read.
+	endingsAfter = endingsEvery / 2
+	// endingsPatience lets a read give up on one silent node and ask another.
+	endingsPatience = firstTry + time.Second
+	// endingsRefusedFor is the pause after a node did not know the query. It may be upgraded meanwhile.
+	endingsRefusedFor = time.Minute
+)
+
+// pollEndings starts the handle's poller unless it runs. It ends when the handle holds no lease that the client renews.
+func (b *Board) pollEndings() {
+	b.mu.Lock()
+	running := b.polling
+	b.polling = true
+	b.mu.Unlock()
+	if running {
+		return
+	}
+	b.c.start(func() {
+		for pause := endingsEvery; b.c.rest(b.c.ctx, pause) == nil; {
+			loops, goOn := b.loopsToPoll()
+			if !goOn {
+				return
+			}
+			began := time.Now()
+			if b.readEndings(loops) {
+				pause = endingsEvery - time.Since(began)
+			} else {
+				pause = endingsRefusedFor
+			}
+		}
+	})
+}
+
+// loopsToPoll lists the loops that have held a lease for a while. If goOn is false, the poller must end.
+func (b *Board) loopsToPoll() (loops []string, goOn bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	old, now := map[string]bool{}, time.Now()
+	for _, lease := range b.leases {
+		if lease.loop.manual { // the client sends nothing for it unasked
+			continue
+		}
+		if goOn = true; now.Sub(lease.grantedAt) >= endingsAfter {
+			old[lease.loop.id] = true
+		}
+	}
+	b.polling = goOn
+	return slices.Collect(maps.Keys(old)), goOn
+}
+
+// readEndings ends the leases that the board has taken from some loops, and tells whether the node knows the query.
+// It reports no failure, because the keepalives bring the same news later.
+func (b *Board) readEndings(loops []string) (known bool) {
+	// A deadline would shorten the tries, and a slow node would then be taken for a dead one.
+	ctx, cancel := context.WithCancel(b.c.ctx)
+	defer cancel()
+	defer time.AfterFunc(endingsPatience, cancel).Stop()
+	var reads sync.WaitGroup
+	var refused atomic.Bool
+	for part := range slices.Chunk(loops, loopsPerCommand) {
+		reads.Go(func() {
+			query := &wirepb.ReadRequest_Endings{Endings: &wirepb.EndingsQuery{Loops: part}}
+			resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
+			if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) {
+				refused.Store(true)
+			}
+			for _, e := range resp.GetEndings().GetEnded() {
+				if lease := b.lease(leaseID{e.Key, e.Generation}); lease != nil {
+					lease.lose(e.Cause, e.WallMs, false)
+				}
+			}
+		})
+	}
+	reads.Wait()
+	return !refused.Load()
+}
