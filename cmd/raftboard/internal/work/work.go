@@ -324,7 +324,7 @@ func (a *app) unparkCommand() *cobra.Command {
 "raftboard claims --parked" says why. unpark needs the orchestrator, supervisor or operator role.
 "raftboard retry PATTERN" does the same for many items, and can pass a note to the next claimant.`,
 		Example: `raftboard run --claim claims/flaky --max-attempts 1 -- false || raftboard unpark claims/flaky`,
-		Args: cobra.ExactArgs(1),
+		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			return a.lease(ctx, "unparked", args[0],
 				&boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: args[0]}}})
