@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 func TestABacklogKeepsItsOrderExceptForPrerequisites(t *testing.T) {
@@ -48,6 +49,68 @@ func TestALongChainIsOrderedAndImpossibleListsAreRefusedByName(t *testing.T) {
 		var refused *ItemError
 		if _, err := newBacklog(items); !errors.As(err, &refused) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestABacklogPutsLastStepsBehindWhatTheyWaitFor(t *testing.T) {
+	list, err := newBacklog([]*boardpb.Item{
+		{Key: "j/mail", After: []string{"j/report", "j/report"}}, {Key: "j/report", After: []string{"j/p-*", "k/**"}},
+		{Key: "j/p-2"}, {Key: "j/p-sum", After: []string{"j/p-*"}}, {Key: "j/other"}, {Key: "j/p-1"}, {Key: "k/a/b"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	batch := list.batch(0)
+	if !slices.Equal(list.order, []int{2, 5, 6, 1, 0, 3, 4}) || batch[0].ExpectedDependents != 0 || batch[3].ExpectedDependents != 1 || len(batch[4].After) != 1 {
+		t.Errorf("order %v, batch %v", list.order, batch)
+	}
+}
+
+func TestLastStepsThatCannotRunAreRefusedByName(t *testing.T) {
+	var keys, patterns []string
+	for i := range maxItemNeeds + 1 {
+		keys, patterns = append(keys, fmt.Sprint("k", i)), append(patterns, fmt.Sprint("*k", i))
+	}
+	for want, items := range map[string][]*boardpb.Item{
+		"item 0: bad_request: the needs and after entries form a cycle: a -> b -> a": {{Key: "a", After: []string{"b"}}, {Key: "b", Needs: []string{"a"}}},
+		"item 1: bad_request: the needs and after entries form a cycle: p1 -> b -> p* -> p1": {
+			{Key: "a", After: []string{"p*"}}, {Key: "p1", Needs: []string{"b"}}, {Key: "b", After: []string{"p*"}}},
+		"a comes after more than 1024 items":  {{Key: "a", After: keys}},
+		"a comes after more than 16 patterns": {{Key: "a", After: patterns[:maxAfterPatterns+1]}},
+	} {
+		if _, err := newBacklog(items); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+// If each pattern tried each key, this would take minutes.
+func TestThousandsOfAfterPatternsAreOrderedQuickly(t *testing.T) {
+	const groups = 20_000
+	items := make([]*boardpb.Item, 2*groups)
+	for i := range groups {
+		items[i] = &boardpb.Item{Key: fmt.Sprint("j/sum", i), After: []string{fmt.Sprintf("j/*-%d-*", i)}}
+		items[groups+i] = &boardpb.Item{Key: fmt.Sprintf("j/site-%d-page", i)}
+	}
+	list, err := newBacklog(items)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range groups {
+		if got := list.order[2*i : 2*i+2]; got[0] != groups+i || got[1] != i {
+			t.Fatalf("group %d is posted as %v", i, got)
+		}
+	}
+}
+
+func TestTheClientMatchesPatternsAsTheBoardDoes(t *testing.T) {
+	for _, text := range []string{"**", "*", "a/**", "a/*", "*/**", "a/*/c", "a*/b*/**", "a/*b*", "a/b/**"} {
+		pattern, why := state.ParsePattern(text)
+		for _, key := range []string{"a", "b", "a/b", "ab/b", "a/abc", "a/b/c", "ab/bc/d/e", "b/a"} {
+			if got := matchKey(text, key); got != pattern.Match(key) || why != "" {
+				t.Errorf("%s matches %s: %v %s", text, key, got, why)
+			}
 		}
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	wirepb "raftboard/transport/pb"
 )
 
 // Keepalives can be 10 s apart, which is too long for a cancelled job to go on. So while a board handle holds
@@ -75,14 +73,13 @@ func (b *Board) readEndings(loops []string) (known bool) {
 	defer time.AfterFunc(endingsPatience, cancel).Stop()
 	var reads sync.WaitGroup
 	var refused atomic.Bool
-	for part := range slices.Chunk(loops, loopsPerCommand) {
+	for part := range slices.Chunk(loops, maxEndingsLoops) { // side by side, so that many loops take no longer
 		reads.Go(func() {
-			query := &wirepb.ReadRequest_Endings{Endings: &wirepb.EndingsQuery{Loops: part}}
-			resp, _, err := b.read(ctx, ReadOptions{}, &wirepb.ReadRequest{Query: query})
+			ended, _, err := b.Endings(ctx, part, ReadOptions{})
 			if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) {
 				refused.Store(true)
 			}
-			for _, e := range resp.GetEndings().GetEnded() {
+			for _, e := range ended {
 				if lease := b.lease(leaseID{e.Key, e.Generation}); lease != nil {
 					lease.lose(e.Cause, e.WallMs, false)
 				}

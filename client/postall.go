@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -39,15 +40,16 @@ type Posted struct {
 }
 
 // PostAll posts a list of any length in batches. Items go in the list's order, except that
-// prerequisites go before the items that need them. A need names an item of the list or of the
-// board. Duplicate keys, cycles, unknown needs and a list that cannot fit are refused before anything
-// is written; the board checks keys, values and permissions batch by batch. The refusal of an item is an *ItemError.
+// prerequisites go before the items that need them or come after them, by key or by pattern. A need or an after key
+// names an item of the list or of the board. Duplicate keys, cycles, unknown prerequisites and a list that cannot
+// fit are refused before anything is written; the board checks keys, values and permissions batch by batch.
+// The refusal of an item is an *ItemError.
 //
 // After an error, Posted counts the batches that were acknowledged. Call PostAll again with the same
 // list to post the rest: the board skips what it had, even items that were finished and purged since.
 // An item that exists with another value is not an error, so look at Posted.Different.
 //
-// The cluster must be at feature level 2.
+// The cluster must be at feature level 2, or at level 3 if an item has After or Assignee.
 func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAllOptions) (Posted, error) {
 	var total Posted
 	list, err := newBacklog(items)
@@ -89,7 +91,7 @@ func (b *Board) PostAll(ctx context.Context, items []*boardpb.Item, opts PostAll
 	return total, err
 }
 
-// checkBacklog looks up the needs that are not in the list, runs the caller's check, and measures the room.
+// checkBacklog looks up the prerequisites that are not in the list, runs the caller's check, and measures the room.
 // Items that were posted before are exempt, because their prerequisites may have been purged.
 func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts PostAllOptions) error {
 	board, _, err := b.Describe(ctx, ReadOptions{})
@@ -104,11 +106,17 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 	}
 	var unsent []*boardpb.Item
 	found := map[string]bool{}
+	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
 	for _, i := range list.order[min(sent, len(list.order)):] {
 		item := list.items[i]
 		unsent = append(unsent, item)
-		for _, need := range list.needs[i] {
-			if _, listed := list.index[need]; listed || found[need] {
+		if belowLevel3 && (len(item.After) > 0 || item.Assignee != "") {
+			return refuseItem(i, boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes and raise the cluster's feature level, or post the item without them",
+				"%s has an assignee or after entries, which need feature level 3", item.Key)
+		}
+		for n, need := range list.prerequisites(i) {
+			after := n >= len(list.needs[i])
+			if _, listed := list.index[need]; listed || found[need] || after && isPattern(need) {
 				continue
 			}
 			if found[need], err = b.hasItem(ctx, need); err != nil {
@@ -122,8 +130,7 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 				return &ItemError{Index: i, Err: err}
 			}
 			if !posted {
-				return refuseItem(i, boardpb.Code_CODE_NOT_FOUND, "correct the name, or post that item first",
-					"%s needs %s, which is neither in the list nor an item on the board", item.Key, need)
+				return refuseUnknown(i, item.Key, need, after)
 			}
 		}
 	}
@@ -138,6 +145,15 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		err = opts.Measured(fit)
 	}
 	return cmp.Or(err, fit.refusal(b.name))
+}
+
+func refuseUnknown(index int, key, prerequisite string, after bool) error {
+	r, verb := &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Hint: "correct the name, or post that item first"}, "needs"
+	if after {
+		r.Field, verb = "after", "comes after"
+	}
+	r.Message = fmt.Sprintf("%s %s %s, which is neither in the list nor an item on the board", key, verb, prerequisite)
+	return &ItemError{Index: index, Err: &Error{Result: r}}
 }
 
 func (b *Board) hasItem(ctx context.Context, key string) (bool, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -51,8 +52,8 @@ func (f Fit) refusal(board string) error {
 }
 
 func itemBytes(item *boardpb.Item) uint64 {
-	n := versionOverhead + leaseOverhead + len(item.Key) + len(item.Value) + len(item.Source) + len(item.Summary)
-	for _, need := range item.Needs {
+	n := versionOverhead + leaseOverhead + len(item.Key) + len(item.Value) + len(item.Source) + len(item.Summary) + len(item.Assignee)
+	for _, need := range slices.Concat(item.Needs, item.After) {
 		n += needOverhead + len(need)
 	}
 	return uint64(n)
