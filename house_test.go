@@ -94,9 +94,10 @@ func mayImport() map[string][]string {
 		"fsm/board":        {"fsm/pb", "fsm/state"},
 		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/files":        {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/transcript", "fsm/files"},
+		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files"},
 		"node":             {"fsm", "internal/platform"},
 		"transport/pb":     {"fsm/pb"},
 		"transport/certs":  {}, // the client needs it too

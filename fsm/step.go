@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
+	"raftboard/fsm/steer"
 	"raftboard/fsm/transcript"
 	"raftboard/internal/planted"
 )
@@ -115,7 +116,7 @@ func (m *machine) expire(c *boardpb.Command) {
 		// Claims that wait are served first, so it may take several items until one is left for this claim.
 		for more := next != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
 			x = s.BeginTxn(c.Board, nil)
-			more = board.FreeCandidate(x, next)
+			more = board.FreeCandidateFor(x, next, state.Principal(c.Actor))
 			m.expireOn(x, c.Board, nil)
 		}
 	}
@@ -143,16 +144,21 @@ func (m *machine) expireOn(x *state.Txn, name string, due []state.Deadline) (res
 // commit ends a Txn, and serves what it left for claims that wait in commits of their own: each
 // wait ends in one of them, so there is an end.
 func (m *machine) commit(x *state.Txn, free []string) {
-	name := x.BoardName()
+	name, aftermath := x.BoardName(), steer.AftermathOf(x)
 	board.CountIdle(x)
 	x.Commit()
+	aftermath.Settle(m.state, name, commitServed)
 	for len(free) > 0 {
 		x = m.state.BeginTxn(name, nil)
 		free = board.Serve(x, free)
-		files.Wake(x)
-		board.CountIdle(x)
-		x.Commit()
+		commitServed(x)
 	}
+}
+
+func commitServed(x *state.Txn) {
+	files.Wake(x)
+	board.CountIdle(x)
+	x.Commit()
 }
 
 // onBoard runs a command of a board through the checks of SPEC F-20.
@@ -280,7 +286,7 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	}
 	m.rest = board.ServeChanged(x)
 	if o := c.GetComplete(); o.GetNext() != nil {
-		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
+		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0 || board.DefersServing(x))
 	}
 	files.Wake(x)
 	return r
@@ -291,7 +297,7 @@ func dispatch(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	if o := c.GetTxn(); o != nil {
 		return board.Txn(x, o, inTxn)
 	}
-	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply); r != nil {
+	if r := firstAnswer(x, c, board.Run, phase.Apply, transcript.Apply, files.Apply, steer.Apply); r != nil {
 		return r
 	}
 	panic(fmt.Sprintf("fsm: no case for %T", c.Op))

@@ -29,7 +29,8 @@ const (
 func (n *Node) leadLoop() {
 	every := time.NewTicker(sampleEvery)
 	defer every.Stop()
-	var ticks ticker
+	ticks := ticker{rateDue: time.NewTimer(time.Hour)}
+	defer ticks.rateDue.Stop()
 	commits := announcer{n: n, due: time.NewTimer(announceAfter)}
 	defer commits.due.Stop()
 	changed := n.fsm.Changed()
@@ -40,6 +41,7 @@ func (n *Node) leadLoop() {
 		case <-n.raft.LeaderCh():
 		case <-every.C:
 		case <-changed:
+		case <-ticks.rateDue.C:
 		case a := <-ticks.answer: // it comes after the change, and the next tick may be due at once
 			if ticks.answer = nil; a.err != nil {
 				ticks.before = [16]byte{}
@@ -104,6 +106,8 @@ type ticker struct {
 	at     time.Duration // monotonic, of the last one
 	writes uint64        // Node.writes at that time
 	before [16]byte      // the digest of the records that it found, if they were overdue
+
+	rateDue *time.Timer // wakes the loop when a rate allows grants again
 }
 
 // proposeIfDue proposes a tick whenever a deadline is pending and a second has passed since
@@ -124,6 +128,13 @@ func (k *ticker) proposeIfDue(n *Node) {
 		records = v.RecordsDigest()
 	}
 	urgent := v.Overdue() && records != k.before
+	if t := v.RateDeadline(); t > 0 {
+		if left := time.Duration(t-v.T()+1)*time.Millisecond - n.clock.sinceStamp(); left > 0 {
+			k.rateDue.Reset(left)
+		} else {
+			urgent = true
+		}
+	}
 	if !compare && !urgent && (!deadline || n.clock.sinceStamp() < tickAfter) {
 		return
 	}

@@ -1,11 +1,13 @@
 package board
 
 import (
+	"cmp"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
-// startAttempt notes in a new grant what the claim's attempt limit needs. l has counted the grant,
+// startAttempt notes in a new grant what the claim's limits need. l has counted the grant,
 // and reopened says that it is the first since the item was reopened or unparked.
 func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	if !x.AtLevel(state.Level3) {
@@ -13,6 +15,7 @@ func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	}
 	c := x.Command()
 	l.MaxAttempts = max(c.GetClaimNext().GetMaxAttempts(), c.GetComplete().GetNext().GetMaxAttempts())
+	l.TimeLimitMs = max(c.GetClaimNext().GetTimeLimitMs(), c.GetComplete().GetNext().GetTimeLimitMs())
 	switch {
 	case reopened || l.EarlierAttempts >= l.Attempts: // the count starts again when an item is deleted
 		l.EarlierAttempts = l.Attempts - 1
@@ -21,15 +24,64 @@ func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	}
 }
 
-// limitAttempts gives the limit of a claim by name to the lease that r grants or renews. A renewal without a
-// limit keeps the one that the lease has, because that is how a holder confirms a grant.
+// limitAttempts gives the limits of a claim by name to the lease that r grants or renews. A renewal without a
+// limit keeps the one that the lease has, because that is how a holder confirms a grant. No renewal extends a time limit.
 func limitAttempts(x *state.Txn, r *boardpb.Result, o *boardpb.Claim) *boardpb.Result {
-	if o.MaxAttempts > 0 && r.Outcome == boardpb.Outcome_OUTCOME_OK {
+	if limitsAttempt(o) && r.Outcome == boardpb.Outcome_OUTCOME_OK {
 		l := x.CloneLease(x.Lease(r.Key))
-		l.MaxAttempts = o.MaxAttempts
+		l.MaxAttempts, l.TimeLimitMs = cmp.Or(o.MaxAttempts, l.MaxAttempts), cmp.Or(l.TimeLimitMs, o.TimeLimitMs)
 		x.PutLease(l)
+		describeAttempt(x, r, l)
 	}
 	return r
+}
+
+// limitsAttempt tells whether a claim has one of the limits of feature level 3.
+func limitsAttempt(o interface {
+	GetMaxAttempts() uint32
+	GetTimeLimitMs() int64
+}) bool {
+	return o.GetMaxAttempts() != 0 || o.GetTimeLimitMs() != 0
+}
+
+// describeAttempt adds to a grant why its item came back, and how long the attempt may take.
+func describeAttempt(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
+	if r.Retried = l.Retried; l.TimeLimitMs > 0 {
+		r.TimeLimitInMs = max(1, state.TimeLimitEnd(l)-x.T())
+	}
+}
+
+// endIfOverdue fails an attempt that has reached its time limit before its lease ran out, and tells whether it did.
+func endIfOverdue(x *state.Txn, l *boardpb.Lease) bool {
+	if l.GetState() != held || l.TimeLimitMs == 0 || !x.Passed(state.TimeLimitEnd(l)) || EffectiveExpiry(l, x.Loop(l.Loop)) < state.TimeLimitEnd(l) {
+		return false
+	}
+	reason := timeLimitReason(l)
+	if isUnconfirmed(l) {
+		l = refunded(x, l) // nobody has tried the item
+	}
+	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_TIME_LIMIT, reason)
+	emitEnd(x, boardpb.Kind_KIND_FAIL, l, l.Previous[0])
+	return true
+}
+
+// postpone gives an item back for later, without using an attempt.
+func postpone(x *state.Txn, l *boardpb.Lease, ms int64) *boardpb.Result {
+	if l.Attempts > 0 {
+		l = refunded(x, l)
+	}
+	// A run of these must not push the failures and the partial work of real attempts out of the list.
+	if p := l.Previous; len(p) > 0 && p[0].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p[0].PartialRefs) == 0 {
+		l = x.CloneLease(l)
+		l.Previous = p[1:]
+	}
+	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "retry after "+span(ms)))
+	if next.State == free {
+		next.FreeTMs, next.Reason = x.T()+ms, ""
+		x.PutLease(next)
+	}
+	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, RetryAfterMs: ms}
 }
 
 // attemptSinceReopening is the number of a lease's attempt, or 0 if it is the same as its count of grants.

@@ -83,6 +83,13 @@ func checkDuration(field string, ms *int64) *boardpb.Result {
 	return nil
 }
 
+func checkRetryAfter(ms int64) *boardpb.Result {
+	if ms < 0 || ms > state.MaxLeaseMs {
+		return bad("retry_after_ms", "%d ms; 0 to %d", ms, state.MaxLeaseMs)
+	}
+	return nil
+}
+
 func checkConfirm(confirmMs, waitMs int64) *boardpb.Result {
 	if confirmMs < 0 || confirmMs > 0 && waitMs == 0 {
 		return bad("confirm_ms", "%d ms; give a positive time, and only together with wait_ms", confirmMs)

@@ -29,7 +29,7 @@ func admitNext(x *state.Txn, o *boardpb.ClaimNext) (state.Pattern, *boardpb.Resu
 	case o.WaitMs != 0 || o.ConfirmMs != 0 || o.After != 0:
 		return p, bad("next", "the claim of a completion takes only a pattern and a duration")
 	}
-	return p, firstBad(checkDuration("duration_ms", o.DurationMs),
+	return p, firstBad(checkDuration("duration_ms", o.DurationMs), checkTimeLimit(o.TimeLimitMs),
 		Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{o.Pattern}}))
 }
 
@@ -40,15 +40,12 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 	if r != nil {
 		return r
 	}
-	first := firstReady(x, p, spaces, 0)
-	if completed := x.Lease(o.Key); completed.Dependents > 0 {
-		x.Dependents(completed, func(l *boardpb.Lease) bool {
-			if l.QueuePos > 0 && p.Match(l.Key) && (first == nil || state.CompareQueued(l, first) < 0) {
-				first = l
-			}
-			return true
-		})
-	}
+	first := x.LeaseBefore(x.FirstClaimable(p, spaces, Caller(x), 0))
+	x.StagedClaimable(Caller(x), func(l *boardpb.Lease) { // the completion may have unblocked it
+		if p.Match(l.Key) && (first == nil || state.CompareQueued(l, first) < 0) {
+			first = l
+		}
+	})
 	if first != nil && !unserved {
 		// A waiting claim of several keys may just have taken the head of the queue.
 		if l := x.Lease(first.Key); l.GetQueuePos() > 0 {

@@ -11,7 +11,7 @@
 //
 // Each operation has one descriptor, which says who may send it, how it is checked, what it names and how
 // it is applied. Check, Permit and the other stages ask the descriptor. They must answer for every command, so
-// this package also describes the operations whose functions are in phase, transcript and files.
+// this package also describes the operations whose functions are in phase, steer, transcript and files.
 //
 // The files:
 //
@@ -22,6 +22,8 @@
 //	entry.go, txn.go, cite.go                 set, append, delete; several at once; citations, invalidation
 //	lease.go, queue.go, fence.go, expire.go   claim to complete; claim_next; the one check; what time ends
 //	enqueue.go, backlog.go, needs.go          posting items; resuming a list; prerequisites
+//	requeue.go, stuck.go, heldback.go         bringing an item back; waiting in vain; claims under queue rules
+//	steering.go, item.go                      the commands of package steer, and what they do to one item
 //	partial.go, progress.go, purge.go         partial work; counts and results; removing finished items
 //	lane.go, endings.go                       lanes of idempotency keys; telling a loop of lost leases
 //	archive.go, uncounted.go                  answers about archiving, and about lines that did not count

@@ -2,8 +2,10 @@ package board
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -13,11 +15,14 @@ import (
 var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: writers, surface: leaseSurface, flags: alsoKV | says,
 	check: checkEnqueue, reach: enqueueReach, recall: recallTally, apply: Enqueue,
 	usesLevel3: func(o *boardpb.Enqueue) bool {
-		return o.GetFence() != nil || o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0
+		return o.GetFence() != nil || o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0 ||
+			slices.ContainsFunc(o.GetItems(), isSteered)
 	},
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
+
+func isSteered(item *boardpb.Item) bool { return item.GetAssignee() != "" || len(item.GetAfter()) > 0 }
 
 func fenceKey(o *boardpb.Enqueue) []string {
 	if o.GetFence() == nil {
@@ -114,30 +119,29 @@ func itemExists(x *state.Txn, key string) bool {
 }
 
 func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boardpb.Result {
-	for _, key := range item.Needs {
-		switch need := x.Lease(key); {
-		case !need.GetPosted():
-			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: fieldNeeds}
-		case need.Dependents >= state.MaxDependents:
-			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: key, Field: fieldNeeded, Got: uint64(need.Dependents), Limit: state.MaxDependents}
-		}
+	if r := CheckWaitsExist(x, item.Needs, item.After); r != nil {
+		return r
 	}
 	r := put(x, write{key: item.Key, value: item.Value, source: item.Source, summary: item.Summary, cites: item.Cites})
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	if item.Priority == nil && item.DelayMs == 0 && len(item.Needs) == 0 && expectedDependents == 0 {
+	if item.Priority == nil && item.DelayMs == 0 && len(item.Needs) == 0 && expectedDependents == 0 && !isSteered(item) {
 		return r
 	}
-	if need := state.NeedsBytes(item.Needs); need > 0 && !x.MakeRoom(item.Key, need) {
+	if need := state.NeedsBytes(item.Needs) + state.NeedsBytes(item.After); need > 0 && !x.MakeRoom(item.Key, need) {
 		return fullBoard(x, item.Key, need)
 	}
 	l := state.CloneLease(x.Lease(item.Key))
 	l.Priority, l.Needs, l.ExpectedDependents = item.Priority, item.Needs, expectedDependents
+	l.Assignee, l.After = item.Assignee, item.After
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
 	}
 	x.PutLease(l)
+	if refused := RefuseCycle(new(state.CycleSearch).Cycle(x, l)); refused != nil {
+		return refused
+	}
 	dependentArrived(x, item)
 	return r
 }
@@ -153,7 +157,7 @@ func expectDependents(x *state.Txn, item *boardpb.Item) {
 
 // dependentArrived tells the prerequisites of an item that they need not wait for it to be posted.
 func dependentArrived(x *state.Txn, item *boardpb.Item) {
-	for _, key := range item.Needs {
+	for _, key := range slices.Concat(item.Needs, item.After) {
 		if need := x.Lease(key); need.GetExpectedDependents() > 0 {
 			next := state.CloneLease(need)
 			next.ExpectedDependents--
@@ -181,7 +185,7 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 			r.FailedOp = new(uint32(i))
 			return r
 		}
-		if needs += len(item.Needs); needs > state.MaxEnqueueNeeds {
+		if needs += len(item.Needs) + len(item.After); needs > state.MaxEnqueueNeeds {
 			return bad("needs", "the items have more than %d needs together; send fewer items at a time", state.MaxEnqueueNeeds)
 		}
 	}
@@ -192,7 +196,19 @@ func checkItem(item *boardpb.Item) *boardpb.Result {
 	if r := checkSet(&boardpb.Set{Key: item.GetKey(), Value: item.GetValue(), Source: item.GetSource(), Summary: item.GetSummary(), Cites: item.GetCites()}); r != nil {
 		return r
 	}
+	return checkOrder(item)
+}
+
+// checkOrder refuses what is wrong with when an item may run, and for whom.
+func checkOrder(item *boardpb.Item) *boardpb.Result {
+	if why := state.CheckAfter(item.After); why != "" {
+		return bad("after", "%s", why)
+	}
 	switch {
+	case slices.Contains(item.After, item.Key):
+		return bad("after", "%s comes after itself, which is a cycle", item.Key)
+	case item.Assignee != "" && state.CheckName(item.Assignee) != "":
+		return bad("assignee", "%+q: %s", clip(item.Assignee), state.CheckName(item.Assignee))
 	case item.GetPriority() > state.LastPriority:
 		return bad("priority", "%d; give 0 (first) to %d (last)", item.GetPriority(), state.LastPriority)
 	case item.DelayMs < 0 || item.DelayMs > state.MaxDelayMs:
@@ -221,6 +237,7 @@ func enqueueReach(o *boardpb.Enqueue) (want Reach) {
 	want.Keys = fenceKey(o)
 	for _, item := range o.GetItems() {
 		want.Keys = append(withCited(append(want.Keys, item.GetKey()), item), item.GetNeeds()...)
+		want.Keys = append(want.Keys, item.GetAfter()...)
 	}
 	return want
 }
@@ -231,16 +248,20 @@ func tallyFields(t *boardpb.Tally) []*uint64 {
 		return nil
 	}
 	fields := []*uint64{&t.Posted, &t.Existing, &t.Different, &t.FirstDifferent, &t.Purged, &t.PurgedResults, &t.PurgedBytes, &t.Needed}
-	if t.Restored > 0 { // answers below feature level 3 keep their length
-		fields = append(fields, &t.Restored)
+	if added := level3Counts(t); slices.ContainsFunc(added, func(n *uint64) bool { return *n > 0 }) { // other answers keep their length
+		fields = append(fields, added...)
 	}
 	return fields
+}
+
+func level3Counts(t *boardpb.Tally) []*uint64 {
+	return []*uint64{&t.Restored, &t.Changed, &t.Dependents, &t.Held, &t.Forbidden, &t.Skipped}
 }
 
 func recallTally(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	if k.Outcome == boardpb.Outcome_OUTCOME_OK {
 		r.Tally = &boardpb.Tally{}
-		for i, field := range append(tallyFields(r.Tally), &r.Tally.Restored)[:len(k.Numbers)] {
+		for i, field := range append(tallyFields(r.Tally), level3Counts(r.Tally)...)[:len(k.Numbers)] {
 			*field = k.Numbers[i]
 		}
 	}
@@ -279,9 +300,12 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldNeeded && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need it: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"
+	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED && r.Got == 0:
+		return fmt.Sprintf("%s is blocked until these have ended: %s", r.Key, cmp.Or(strings.Join(r.Missing, ", "), "the items that it comes after")),
+			"take other work, or see how they stand: {why $key}"
 	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED:
 		return fmt.Sprintf("%s is blocked until its prerequisites are done: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"take other work, or see how they stand: {why $key}"
 	}
-	return "", ""
+	return explainSteering(r)
 }

@@ -24,6 +24,8 @@ func Expire(x *state.Txn, kind state.DeadlineKind, id string) {
 		expireWait(x, id)
 	case state.DeadlineRetention:
 		RemoveExpired(x)
+	case state.DeadlineRate:
+		x.SlideWindow(id)
 	}
 }
 
@@ -36,7 +38,7 @@ func expireParts(x *state.Txn) {
 
 func expireLease(x *state.Txn, key string) {
 	l := x.Lease(key)
-	if l == nil || l.State != held || !x.Passed(l.ExpiresTMs) || endIfOver(x, l) {
+	if l == nil || l.State != held || endIfOverdue(x, l) || !x.Passed(l.ExpiresTMs) || endIfOver(x, l) {
 		return
 	}
 	next := state.CloneLease(l)
@@ -48,7 +50,7 @@ func expireLease(x *state.Txn, key string) {
 // deadline is left as it is: a keepalive may name thousands of them, and the deadline is corrected in
 // its turn.
 func endIfDue(x *state.Txn, key string) {
-	if l := x.Lease(key); l != nil && l.State == held && x.Passed(l.ExpiresTMs) {
+	if l := x.Lease(key); l != nil && l.State == held && !endIfOverdue(x, l) && x.Passed(l.ExpiresTMs) {
 		endIfOver(x, l)
 	}
 }
@@ -131,6 +133,9 @@ func ExpireCandidates(x *state.Txn, pattern string, due []state.Deadline) {
 func ExpireNamed(x *state.Txn, c *boardpb.Command) {
 	if !x.AnyDue() {
 		return
+	}
+	if x.RuleCount() > 0 {
+		x.SlideWindows()
 	}
 	op, o := operationOf(c.Op)
 	keys := op.keys(o)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -133,12 +132,14 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	switch {
 	case x.Key(l.Key).Deleted():
 		next.Attempts = 0 // the item is gone: what is posted under its key next is new work
+	case cause == boardpb.EndedBy_ENDED_BY_CANCELLED:
+		next.Cancelled = true
 	case to == parked, to == free && exhausted(x, l, cause):
 		next.State, next.Reason = parked, parkReason(l, cause, reason)
 		x.Counters().Parks++
 	}
 	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
-	next.FreeTMs, next.LetGo, next.MaxAttempts = 0, false, 0
+	next.FreeTMs, next.LetGo, next.MaxAttempts, next.TimeLimitMs = 0, false, 0, 0
 	next.Previous = append([]*boardpb.Previous{{
 		Owner: l.Owner, Loop: l.Loop, Generation: l.Generation, EndedBy: cause, Reason: reason,
 		PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted, EndedTMs: x.T(), EndedWallMs: x.Wall(),
@@ -149,11 +150,13 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	}
 	if to != done {
 		next.Owner, next.Loop = "", ""
+	} else {
+		next.Retried = nil
 	}
 	x.PutLease(next)
 	switch cause {
 	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_TAKEOVER, boardpb.EndedBy_ENDED_BY_FORCED,
-		boardpb.EndedBy_ENDED_BY_EXECUTION:
+		boardpb.EndedBy_ENDED_BY_EXECUTION, boardpb.EndedBy_ENDED_BY_CANCELLED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		tell(x, l, cause)
 	}
 	return next
@@ -164,9 +167,9 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 func exhausted(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
 	switch cause {
 	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_FAILED,
-		boardpb.EndedBy_ENDED_BY_RELEASED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED:
+		boardpb.EndedBy_ENDED_BY_RELEASED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		space := x.Space(l.Key)
-		return atClaimLimit(l) || space != nil && space.MaxAttempts > 0 && l.Attempts >= space.MaxAttempts
+		return atClaimLimit(l) || space != nil && space.MaxAttempts > 0 && l.Attempts-min(l.EarlierAttempts, l.Attempts) >= space.MaxAttempts
 	}
 	return false
 }
@@ -174,14 +177,7 @@ func exhausted(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
 // parkReason says how often an item was tried and how the last attempt ended; what its
 // worker said of that comes behind it, so it is shown as what a worker wrote.
 func parkReason(l *boardpb.Lease, cause boardpb.EndedBy, said string) string {
-	why := lastAttempt(l, cause)
-	if said != "" {
-		why += ": " + said
-	}
-	if len(why) > state.MaxText {
-		why = strings.ToValidUTF8(why[:state.MaxText], "")
-	}
-	return why
+	return Because(lastAttempt(l, cause), said)
 }
 
 // lastAttempt is the part of it that the board itself says.

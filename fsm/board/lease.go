@@ -15,19 +15,25 @@ var (
 		check: func(o *boardpb.Heartbeat) *boardpb.Result {
 			return firstBad(checkKey(o.Key), checkDuration("extend_ms", o.ExtendMs))
 		}})
-	releaseOp  = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release})
+	releaseOp = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release,
+		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 },
+		check: func(o *boardpb.Release) *boardpb.Result {
+			return firstBad(checkKey(o.Key), checkRetryAfter(o.RetryAfterMs))
+		},
+		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+				r.RetryAfterMs = x.Command().GetRelease().RetryAfterMs
+			}
+		}})
 	completeOp = keyOp(operation[*boardpb.Complete]{role: writers, surface: leaseSurface, flags: needsLoop | says, check: checkComplete, apply: Complete,
 		reach: func(o *boardpb.Complete) Reach {
 			return Reach{Keys: withCited([]string{o.Key, cmp.Or(o.ResultsKey, o.Key)}, o)}
 		},
 		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete,
-		usesLevel3: func(o *boardpb.Complete) bool { return o.GetNext().GetMaxAttempts() != 0 }})
+		usesLevel3: func(o *boardpb.Complete) bool { return limitsAttempt(o.GetNext()) }})
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
 		check: func(o *boardpb.Fail) *boardpb.Result {
-			if o.RetryAfterMs < 0 || o.RetryAfterMs > state.MaxLeaseMs {
-				return bad("retry_after_ms", "%d ms; 0 to %d", o.RetryAfterMs, state.MaxLeaseMs)
-			}
-			return firstBad(checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
+			return firstBad(checkRetryAfter(o.RetryAfterMs), checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
 		},
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -87,6 +93,11 @@ func inTheWay(x *state.Txn, o *boardpb.Claim) (first *boardpb.Result) {
 			first = r
 		}
 	}
+	if first == nil {
+		if first = heldBack(x, state.ClaimedKeys(o)); first != nil {
+			blocked = []string{first.Key}
+		}
+	}
 	if first != nil && len(o.Keys) > 0 {
 		first.InTheWay = blocked
 	}
@@ -97,7 +108,12 @@ func inTheWay(x *state.Txn, o *boardpb.Claim) (first *boardpb.Result) {
 func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 	l := x.Lease(key)
 	me := callerOf(x)
+	if l.Pending() && !l.MayGoTo(me.principal) {
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: boardpb.FieldAssigned, Holder: l.Assignee}
+	}
 	switch l.Status() {
+	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: boardpb.FieldCancelled, Reason: l.Reason}
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		if me.holds(l) || takeover && l.Owner == me.principal {
 			return nil
@@ -110,7 +126,7 @@ func obstacle(x *state.Txn, key string, takeover bool) *boardpb.Result {
 			Attempts: parkedAfter(x, l)}
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation, Field: fieldBlocked,
-			Got: uint64(l.Unmet), Missing: unmetNeeds(x, l, namedInText)}
+			Got: uint64(l.Unmet), Missing: blockers(x, l, namedInText)}
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		if left := state.DelayEnd(x.Cluster(), l) - x.T(); left > 0 { // a waiting claim may be served before the delay's own deadline has its turn
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: l.Generation,
@@ -226,6 +242,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	next.Rev = x.Rev()
 	x.PutLease(next)
 	if !lock {
+		x.CountGrant(key)
 		x.Counters().Claims++
 	}
 	ev.Key, ev.Generation = next.Key, next.Generation
@@ -238,6 +255,7 @@ func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 	r := x.NewResult()
 	*r = boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation, DurationMs: l.DurationMs,
 		ExpiresTMs: expires, ExpiresInMs: expires - x.T(), Attempts: l.Attempts, Attempt: attemptSinceReopening(l), Previous: l.Previous}
+	describeAttempt(x, r, l)
 	if k := x.Key(l.Key); k.Live() {
 		describeKey(r, k)
 		describeInputs(x, r, l)
@@ -261,7 +279,7 @@ func emitEnd(x *state.Txn, kind boardpb.Kind, l *boardpb.Lease, p *boardpb.Previ
 		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: boardpb.Surface_SURFACE_LEASE, Key: l.Key, Generation: p.Generation,
 			Holder: p.Owner, Cause: p.EndedBy, Reason: lastAttempt(l, p.EndedBy), To: orchestratorRole})
 	}
-	if p.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TAKEOVER {
+	if p.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TAKEOVER || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
 		lastLease(x, p.Loop)
 	}
 }
@@ -277,7 +295,7 @@ func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
 	}
 	next := renew(x, l, o.ExtendMs)
 	r = granted(x, next)
-	r.Value, r.Author, r.AuthorWallMs, r.Previous, r.Needs = nil, "", 0, nil, nil // the caller has them
+	r.Value, r.Author, r.AuthorWallMs, r.Previous, r.Needs, r.Retried = nil, "", 0, nil, nil, nil // the caller has them
 	return r
 }
 
@@ -289,6 +307,9 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 	l, r := fence(x, o.Key, o.Generation)
 	if r != nil {
 		return r
+	}
+	if o.RetryAfterMs > 0 {
+		return postpone(x, l, o.RetryAfterMs)
 	}
 	if o.Refund && l.Attempts > 0 {
 		l = refunded(x, l)
@@ -386,37 +407,6 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, RetryAfterMs: o.RetryAfterMs}
 }
 
-// Reopen makes a done item claimable again.
-func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
-	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
-	if r != nil {
-		return r
-	}
-	next := x.CloneLease(l)
-	next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
-	next.Rev = x.Rev()
-	x.PutLease(next)
-	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_REOPEN, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key, Generation: l.Generation, Holder: l.Owner})
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: l.Generation}
-}
-
-// Unpark makes a parked item claimable again, with all its attempts (SPEC LS-17).
-func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
-	if o.Delayed {
-		return retryNow(x, o)
-	}
-	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_PARKED, o.IfGeneration)
-	if r != nil {
-		return r
-	}
-	next := x.CloneLease(l)
-	next.State, next.EndedBy, next.Reason, next.Attempts = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", 0
-	next.Rev = x.Rev()
-	x.PutLease(next)
-	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_UNPARK, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key, Generation: l.Generation})
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: l.Generation}
-}
-
 // ForceRelease fences a holder out: the generation rises and the key is free (SPEC LS-9).
 func ForceRelease(x *state.Txn, o *boardpb.ForceRelease) *boardpb.Result {
 	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_HELD, o.IfGeneration)
@@ -433,5 +423,8 @@ func ForceRelease(x *state.Txn, o *boardpb.ForceRelease) *boardpb.Result {
 }
 
 func wrongState(l *boardpb.Lease) *boardpb.Result {
+	if l.Cancelled {
+		return WrongStatus(l)
+	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: StateName(l.State), Generation: l.Generation}
 }

@@ -6,7 +6,6 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/hint"
 )
 
 // leaseSource is a Txn or a Board.
@@ -70,59 +69,4 @@ func SomeOf(keys []string, total uint64) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(keys, ", "), total-named)
 	}
 	return strings.Join(keys, ", ")
-}
-
-// stuckFinder finds the parked item that keeps a blocked one from ever running. It looks at each item
-// once, however many it is asked about.
-type stuckFinder struct {
-	board  *state.Board
-	causes map[string]*boardpb.Lease // by the key of a blocked item; nil: it is not stuck
-}
-
-func newStuckFinder(b *state.Board) stuckFinder {
-	return stuckFinder{board: b, causes: map[string]*boardpb.Lease{}}
-}
-
-// cause is a parked item that a blocked one needs, directly or through others, or nil. The walk uses its
-// own stack because a chain may be as long as the board.
-func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
-	type visit struct {
-		key   string
-		needs []string // still to look at
-	}
-	var path []visit
-	var found *boardpb.Lease
-	for next := l; ; {
-		switch cause, seen := f.causes[next.Key]; {
-		case seen:
-			found = cause
-		case next.State == parked:
-			found = next
-		case next.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-			path = append(path, visit{next.Key, unmetNeeds(f.board, next, state.MaxNeeds)})
-		}
-		for len(path) > 0 && (found != nil || len(path[len(path)-1].needs) == 0) {
-			f.causes[path[len(path)-1].key] = found
-			path = path[:len(path)-1]
-		}
-		if len(path) == 0 {
-			return found
-		}
-		top := &path[len(path)-1]
-		next, top.needs = f.board.Lease(top.needs[0]), top.needs[1:]
-	}
-}
-
-// whyBlocked says which prerequisites an item waits for, and whether it waits in vain.
-func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
-	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
-	for _, key := range unmetNeeds(b, l, whyWaiting) {
-		need := b.Lease(key)
-		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Wording: hint.New("{why $key}", key)})
-	}
-	if cause := newStuckFinder(b).cause(l); cause != nil {
-		rows = append(rows, WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked",
-			Wording: hint.New("{unpark $key}", cause.Key)})
-	}
-	return rows
 }

@@ -15,6 +15,7 @@ var operations = byMessage(
 	setOp, appendOp, deleteOp, txnOp, reportConflictOp, invalidateOp, receiptsOp,
 	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp,
+	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,
 	phaseReopenOp, phaseResolveOp, phaseSettleOp,
 	postOp, commitDeltaOp, notePresentOp, dropConversationOp, importWatermarksOp, postDigestOp, archiveMessagesOp,

@@ -2,7 +2,6 @@ package board
 
 import (
 	"slices"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -13,45 +12,70 @@ const parkedShown = 10
 
 // Progress is how far the items of a pattern have got.
 type Progress struct {
-	Counts *boardpb.NamespaceCounts
-	Stuck  uint64           // blocked items that need a parked one, directly or through others
-	Parked []*boardpb.Lease // some parked items that match, or that stuck items need
+	Counts    *boardpb.NamespaceCounts
+	Stuck     uint64           // blocked items that cannot run until somebody acts
+	Parked    []*boardpb.Lease // some parked items that match, and causes of stuck ones; without either, some cancelled items
+	ForOthers uint64           // pending items that are not stuck, and are assigned to another name than the one that asks
 }
 
-// ProgressOf counts the items of a pattern. It looks at them one by one only if the pattern covers a part
-// of a namespace, or if the board has parked items.
+// ProgressOf is ProgressFor for a caller to whom no item is assigned.
 func ProgressOf(b *state.Board, pattern string) (*Progress, *boardpb.Result) {
+	return ProgressFor(b, pattern, "")
+}
+
+// ProgressFor counts the items of a pattern. It reads all of them only if the pattern covers a part of a namespace,
+// or if some are assigned. Otherwise it reads the blocked and parked ones, if there are any.
+func ProgressFor(b *state.Board, pattern, principal string) (*Progress, *boardpb.Result) {
 	p, spaces, r := itemPattern(b, pattern)
 	if r != nil {
 		return nil, r
 	}
-	out := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}}
-	anyParked := slices.ContainsFunc(b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Parked > 0 })
-	if coversAll(p, spaces) && !anyParked {
-		for _, space := range spaces {
-			addCounts(out.Counts, b.Counts()[space.Number])
-		}
-		return out, nil
+	out, finder := &Progress{Counts: &boardpb.NamespaceCounts{Pattern: pattern}}, newStuckFinder(b)
+	for _, space := range spaces {
+		addCounts(out.Counts, b.Counts()[space.Number])
 	}
-	finder := newStuckFinder(b)
-	b.PeekLeases(p.Prefix(), func(key string, l *boardpb.Lease) bool {
-		if !p.Match(key) {
-			return strings.HasPrefix(key, p.Prefix())
+	mayBeStuck := b.HasFollowers() || slices.ContainsFunc(b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Parked+c.Cancelled > 0 })
+	judge := func(l *boardpb.Lease) bool {
+		var cause *boardpb.Lease
+		if mayBeStuck && !l.Cancelled {
+			cause = finder.cause(l)
 		}
-		state.CountItem(out.Counts, l, +1)
-		if !anyParked {
-			return true
-		}
-		cause := finder.cause(l)
-		if cause != nil && cause.Key != key {
-			out.Stuck++
-		}
-		if cause != nil && len(out.Parked) < parkedShown && !slices.ContainsFunc(out.Parked, func(shown *boardpb.Lease) bool { return shown.Key == cause.Key }) {
-			out.Parked = append(out.Parked, state.CloneLease(cause))
-		}
+		out.add(l, cause, principal)
 		return true
-	})
+	}
+	switch {
+	case !state.CoversAll(p, spaces) || out.Counts.Assigned > 0:
+		out.Counts = &boardpb.NamespaceCounts{Pattern: pattern}
+		b.ItemsUnder(p, nil, func(l *boardpb.Lease) bool {
+			state.CountItem(out.Counts, l, +1)
+			return judge(l)
+		})
+	case mayBeStuck && out.Counts.Blocked+out.Counts.Parked > 0:
+		b.ItemsUnder(p, func(s boardpb.ItemStatus) bool {
+			return s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || s == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(out.Parked) < parkedShown
+		}, judge)
+	}
+	if len(out.Parked) == 0 && out.Counts.Cancelled > 0 { // older clients count these as parked, and want names
+		b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, func(l *boardpb.Lease) bool {
+			out.Parked = append(out.Parked, state.CloneLease(l))
+			return len(out.Parked) < parkedShown
+		})
+	}
 	return out, nil
+}
+
+// add notes what keeps an item from the caller. cause is what it waits for in vain, or nil.
+func (p *Progress) add(l, cause *boardpb.Lease, principal string) {
+	switch {
+	case !l.Pending():
+	case cause != nil:
+		p.Stuck++
+	case !l.MayGoTo(principal):
+		p.ForOthers++
+	}
+	if cause != nil && len(p.Parked) < parkedShown && !slices.ContainsFunc(p.Parked, func(shown *boardpb.Lease) bool { return shown.Key == cause.Key }) {
+		p.Parked = append(p.Parked, state.CloneLease(cause))
+	}
 }
 
 // Finished is a done item with the versions that hold its input and its result. Either one is nil if
@@ -82,4 +106,21 @@ func itemPattern(b *state.Board, text string) (state.Pattern, []*state.Space, *b
 		return p, nil, Explain(r)
 	}
 	return p, spaces, nil
+}
+
+// CountsOf counts the items of a valid pattern by status.
+func CountsOf(b *state.Board, pattern string) *boardpb.NamespaceCounts {
+	counts := &boardpb.NamespaceCounts{Pattern: pattern}
+	p, spaces, _ := itemPattern(b, pattern)
+	if state.CoversAll(p, spaces) {
+		for _, space := range spaces {
+			addCounts(counts, b.Counts()[space.Number])
+		}
+		return counts
+	}
+	b.ItemsUnder(p, nil, func(l *boardpb.Lease) bool {
+		state.CountItem(counts, l, +1)
+		return true
+	})
+	return counts
 }

@@ -10,7 +10,7 @@ import (
 
 // constant: the operation purge. The results that it removes may be under any key.
 var purgeOp = newOp(operation[*boardpb.Purge]{level: state.Level2, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
-	check: checkPurge, recall: recallTally, apply: Purge,
+	usesLevel3: (*boardpb.Purge).GetCancelled, check: checkPurge, recall: recallTally, apply: Purge,
 	reach: func(o *boardpb.Purge) Reach { return Reach{Keys: []string{o.Pattern}, Whole: !o.KeepResults} }})
 
 // Purge removes finished items with their results, in one bounded step. If the pattern matches no items
@@ -76,7 +76,7 @@ func (p purger) isNeeded(l *boardpb.Lease) bool {
 
 func (p purger) considerItem(key string, o *boardpb.Purge) {
 	switch l := p.x.Lease(key); {
-	case l.State != o.State || !p.oldEnough(l.EndedWallMs, o):
+	case l.State != o.State || l.Cancelled != o.Cancelled || !p.oldEnough(l.EndedWallMs, o):
 	case p.isNeeded(l):
 		p.tally.Needed++
 	default:
@@ -92,11 +92,11 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 	}
 	needed := false
 	otherState := anyVersion(p.x, key, func(e *boardpb.Entry) bool {
-		itemState := done
+		itemState, cancelled := done, false
 		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {
-			itemState, needed = l.State, needed || p.isNeeded(l)
+			itemState, cancelled, needed = l.State, l.Cancelled, needed || p.isNeeded(l)
 		}
-		return itemState != o.State
+		return itemState != o.State || cancelled != o.Cancelled
 	})
 	if otherState {
 		return
@@ -146,7 +146,7 @@ const reasonPurged = "purged"
 
 // resultKeys lists the owned keys that hold the result or partial work of an item, and nothing else.
 func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
-	refs := []string{l.ResultRef}
+	refs := []string{l.ResultRef, l.Retried.GetResultRef()}
 	for _, p := range l.Previous {
 		refs = append(refs, p.PartialRefs...)
 	}
@@ -166,6 +166,8 @@ func checkPurge(o *boardpb.Purge) *boardpb.Result {
 		return r
 	case o.State != done && o.State != parked:
 		return bad("state", "only done or parked items can be purged; name one of the two")
+	case o.Cancelled && o.State != parked:
+		return bad("state", "cancelled items have the state parked; name that one")
 	case o.OlderThanMs < 0:
 		return bad("older_than_ms", "%d ms; give 0 or more", o.OlderThanMs)
 	case o.After != "":

@@ -1,7 +1,6 @@
 package board
 
 import (
-	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -24,48 +23,34 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 	if !x.AtLevel(state.Level2) {
 		return scanNext(x, o, p, spaces)
 	}
-	if l := firstReady(x, p, spaces, o.After); l != nil {
-		return grant(x, x.Space(l.Key), l.Key, l, o.DurationMs)
+	if key := x.FirstClaimable(p, spaces, Caller(x), o.After); key != "" {
+		return grant(x, x.Space(key), key, x.Lease(key), o.DurationMs)
 	}
 	return nothing(x, p, spaces, 0)
 }
 
-// firstReady is the item that a claim of the pattern gets, or nil. What the Txn staged does not show.
-func firstReady(x *state.Txn, p state.Pattern, spaces []*state.Space, after uint64) (first *boardpb.Lease) {
-	if !coversAll(p, spaces) {
-		key, _ := x.FirstMatching(p, after)
-		return x.LeaseBefore(key)
-	}
-	for _, space := range spaces {
-		_, key := x.NextQueued(space, after)
-		if l := x.LeaseBefore(key); l != nil && (first == nil || state.CompareQueued(l, first) < 0) {
-			first = l
-		}
-	}
-	return first
-}
-
-// coversAll tells whether the queues and counts of the namespaces are those of the pattern.
-func coversAll(p state.Pattern, spaces []*state.Space) bool {
-	return !slices.ContainsFunc(spaces, func(s *state.Space) bool { return !p.Covers(s.Pattern) })
-}
-
-// FreeCandidate helps a claim_next that would find nothing because more leases and delays are due than
-// one entry ends. It ends those of the pattern until one item is ready, and tells whether one is.
+// FreeCandidate is FreeCandidateFor for a caller to whom no item is assigned.
 func FreeCandidate(x *state.Txn, o *boardpb.ClaimNext) (freed bool) {
+	return FreeCandidateFor(x, o, "")
+}
+
+// FreeCandidateFor helps a claim_next that would find nothing because more leases and delays are due than
+// one entry ends. It ends those of the pattern until the principal can claim one item, and tells whether it can.
+func FreeCandidateFor(x *state.Txn, o *boardpb.ClaimNext, principal string) (freed bool) {
 	p, why := state.ParsePattern(o.Pattern)
 	if why != "" {
 		return false
 	}
-	if spaces, r := leasedSpaces(x.Schema(), p); r != nil || firstReady(x, p, spaces, 0) != nil {
+	if spaces, r := leasedSpaces(x.Schema(), p); r != nil || x.FirstClaimable(p, spaces, principal, 0) != "" {
 		return false
 	}
 	x.DueItems(func(d state.Deadline) bool {
-		if p.Match(d.ID) {
-			endIfDue(x, d.ID)
-			endDelay(x, d.ID)
-			freed = x.Lease(d.ID).Status() == boardpb.ItemStatus_ITEM_STATUS_READY
+		if !p.Match(d.ID) || d.Kind == state.DeadlineDelay && (x.HoldOn(d.ID).Why != "" || !x.Lease(d.ID).MayGoTo(principal)) {
+			return true
 		}
+		endIfDue(x, d.ID)
+		endDelay(x, d.ID)
+		freed = x.Claimable(x.Lease(d.ID), principal)
 		return !freed
 	})
 	return freed
@@ -106,7 +91,7 @@ func leasedSpaces(schema *state.Schema, p state.Pattern) (spaces []*state.Space,
 func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) *boardpb.Result {
 	pattern := p.String()
 	counts := &boardpb.NamespaceCounts{Pattern: pattern}
-	if x.AtLevel(state.Level2) && !coversAll(p, spaces) {
+	if x.AtLevel(state.Level2) && !state.CoversAll(p, spaces) {
 		_, matching := x.FirstMatching(p, 0)
 		addCounts(counts, matching)
 	} else {
@@ -114,7 +99,9 @@ func nothing(x *state.Txn, p state.Pattern, spaces []*state.Space, next uint64) 
 			addCounts(counts, x.Counts(space))
 		}
 	}
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next, Namespace: readyBelow(x, pattern)}
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: pattern, Counts: counts, Next: next, Namespace: readyBelow(x, pattern)}
+	describePassedOver(x, r, p, spaces)
+	return r
 }
 
 // readyBelow names the namespace of the keys nested below a pattern of one level, if items are ready in it.
@@ -171,4 +158,6 @@ func addCounts(sum, c *boardpb.NamespaceCounts) {
 	sum.Done += c.Done
 	sum.Ready += c.Ready
 	sum.Blocked += c.Blocked
+	sum.Cancelled += c.Cancelled
+	sum.Assigned += c.Assigned
 }

@@ -111,7 +111,11 @@ func recallOutcome(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		r.Reason = x.Lease(r.Key).GetReason()
 		switch r.Field {
 		case fieldBlocked:
-			r.Missing = unmetNeeds(x, x.Lease(r.Key), namedInText)
+			r.Missing = blockers(x, x.Lease(r.Key), namedInText)
+		case boardpb.FieldAssigned:
+			r.Holder, r.Reason = k.Who, ""
+		case boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit:
+			r.Rule, r.Reason = x.HoldOn(r.Key).Rule.GetPattern(), ""
 		case fieldParked:
 			r.Attempts = parkedAfter(x, x.Lease(r.Key))
 		}
@@ -232,6 +236,7 @@ func recallRenewal(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	recallDuration(x, k, r)
 	if l := x.Lease(r.Key); k.Outcome == boardpb.Outcome_OUTCOME_OK && l.GetGeneration() == r.Generation {
 		r.Attempts, r.Attempt = l.GetAttempts(), attemptSinceReopening(l)
+		describeAttempt(x, r, l)
 	}
 }
 

@@ -21,23 +21,79 @@ func itemToRequeue(x *state.Txn, key string, status boardpb.ItemStatus, generati
 		r := wrongState(l)
 		r.Field = fmt.Sprintf("at generation %d", l.Generation)
 		return nil, r
-	case l.State == done && lostInput(x, l):
-		return nil, &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Field: fieldInput}
 	default:
 		return l, nil
 	}
 }
 
-// retryNow ends the delay of an item. Its earlier attempts still count.
-func retryNow(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
-	l, r := itemToRequeue(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DELAYED, o.IfGeneration)
+// Reopen makes a done item claimable again.
+func Reopen(x *state.Txn, o *boardpb.Reopen) *boardpb.Result {
+	return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DONE, o.IfGeneration)
+}
+
+// Unpark makes a parked item claimable again, with all its attempts, or ends the delay of a delayed one.
+func Unpark(x *state.Txn, o *boardpb.Unpark) *boardpb.Result {
+	if o.Delayed {
+		return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_DELAYED, o.IfGeneration)
+	}
+	return requeueOne(x, o.Key, boardpb.ItemStatus_ITEM_STATUS_PARKED, o.IfGeneration)
+}
+
+func requeueOne(x *state.Txn, key string, status boardpb.ItemStatus, generation *uint64) *boardpb.Result {
+	l, r := itemToRequeue(x, key, status, generation)
+	if r == nil {
+		r = CheckRequeue(x, l, new(state.CycleSearch))
+	}
 	if r != nil {
 		return r
 	}
-	next := state.CloneLease(l)
-	next.FreeTMs, next.Rev = 0, x.Rev()
+	Requeue(x, l, "")
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: key, Generation: l.Generation}
+}
+
+// CheckRequeue refuses to bring back an item that could not run: it has lost its input, or would wait for itself.
+func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *boardpb.Result {
+	if l.State == done && lostInput(x, l) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: l.Key, Field: fieldInput}
+	}
+	if l.State == free || len(l.Needs)+len(l.After) == 0 || !x.AtLevel(state.Level3) {
+		return nil
+	}
+	back := state.CloneLease(l)
+	back.State, back.Cancelled = free, false
+	return RefuseCycle(cycles.Cycle(x, back))
+}
+
+// Requeue makes a done, parked or cancelled item claimable again, or ends the delay of a delayed one. Only a
+// delayed item keeps its count of attempts.
+func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
+	next, ev := x.CloneLease(l), x.NewEvent()
+	ev.Kind, ev.Surface, ev.Key, ev.Generation, ev.Reason = boardpb.Kind_KIND_UNPARK, leaseSurface, l.Key, l.Generation, note
+	switch l.State {
+	case free:
+		next.FreeTMs, ev.Reason = 0, Because("delay ended early", note)
+	case done:
+		next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
+		ev.Kind, ev.Holder = boardpb.Kind_KIND_REOPEN, l.Owner
+	default:
+		next.State, next.Cancelled, next.EndedBy, next.Reason, next.Attempts = free, false, boardpb.EndedBy_ENDED_BY_REOPENED, "", 0
+	}
+	if x.AtLevel(state.Level3) {
+		next.Retried, next.DelayMs, ev.To = retried(x, l, note), 0, ev.Holder
+	}
+	next.Rev = x.Rev()
 	x.PutLease(next)
-	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_UNPARK, Surface: boardpb.Surface_SURFACE_LEASE, Key: o.Key, Generation: l.Generation,
-		Reason: "delay ended early"})
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: l.Generation}
+	x.Emit(ev)
+}
+
+// retried is what the next claimants are told. A result that was sent back, and the note that came with it, stay
+// until the item is done again or a new note replaces that one.
+func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
+	switch {
+	case l.State == done && l.Posted:
+		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.ResultRef, Worker: l.Owner}
+	case note != "":
+		return &boardpb.Retried{By: Caller(x), Note: note, ResultRef: l.Retried.GetResultRef(), Worker: l.Retried.GetWorker()}
+	}
+	return l.Retried
 }

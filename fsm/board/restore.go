@@ -144,11 +144,11 @@ func endAll(x *state.Txn) {
 	CountIdle(x)
 }
 
-// restoredDelay is when the delay that an item was posted with ends in this cluster's board time, or 0.
+// restoredDelay is when the delay that an item was posted or edited with ends in this cluster's board time, or 0.
 // Only wall time connects the two clusters. The pause after a failed attempt is over.
 func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
 	posted := inputOf(x, l)
-	if l.DelayMs == 0 || l.Attempts > 0 || posted == nil {
+	if l.DelayMs == 0 || l.Attempts > 0 && !x.AtLevel(state.Level3) || posted == nil {
 		return 0
 	}
 	if left := l.DelayMs - max(0, x.Wall()-posted.WallMs); left > 0 {

@@ -78,7 +78,7 @@ func FailureOf(l *boardpb.Lease) string {
 		cause, reason = l.Previous[0].EndedBy, l.Previous[0].Reason
 	}
 	switch {
-	case l.State == done:
+	case l.State == done, cause == boardpb.EndedBy_ENDED_BY_RELEASED && l.State != parked:
 		return ""
 	case cause == boardpb.EndedBy_ENDED_BY_EXPIRED:
 		return cmp.Or(reason, "the lease expired")

@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 // ServeChanged answers the claims that wait for keys whose leases this Txn changed, those that wait longest
@@ -15,7 +16,11 @@ func ServeChanged(x *state.Txn) (rest []string) {
 	if !x.AtLevel(state.Level3) {
 		return serveFreeKeys(x, x.ChangedLeases())
 	}
-	return Serve(x, byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) })))
+	keys := byUrgency(slices.DeleteFunc(x.LeaseChanges(), func(c state.ChangedLease) bool { return !mayEndAWait(x, c.Key, c.Lease) }))
+	if len(keys) == 0 || DefersServing(x) {
+		return keys
+	}
+	return Serve(x, keys)
 }
 
 // Serve answers the claims that wait for some keys, and returns the keys that do not fit into this commit.
@@ -34,7 +39,7 @@ func Serve(x *state.Txn, keys []string) (rest []string) {
 func mayEndAWait(x *state.Txn, key string, l *boardpb.Lease) bool {
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		return false
+		return l.Assignee != "" && x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
 		return x.AwaitedByPattern(key) || x.AwaitedByName(key)
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
@@ -55,12 +60,15 @@ type server struct {
 func (s *server) serve(key string) (finished bool) {
 	x, named := s.x, s.x.WaitsNaming(key)
 	for {
-		w := s.patterns.First(key)
+		w := s.patterns.First(key, "")
 		if w == nil && len(named) == 0 {
 			return true
 		}
 		l := x.Lease(key)
-		if l.GetQueuePos() == 0 {
+		if l.GetAssignee() != "" && !planted.Bug("M50") {
+			w = s.patterns.First(key, l.Assignee)
+		}
+		if !x.Claimable(l, l.GetAssignee()) {
 			w = nil
 		}
 		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.
@@ -82,7 +90,7 @@ func (s *server) serve(key string) (finished bool) {
 
 // keepsOut tells whether a lease is held against a claim. Its own loop renews it, and a takeover ends it.
 func keepsOut(l *boardpb.Lease, w *boardpb.Wait) bool {
-	return l.GetState() == held && l.Loop != w.Loop && (!w.Claim.Takeover || l.Owner != cmp.Or(w.ActingFor, w.Principal))
+	return l.GetState() == held && l.Loop != w.Loop && (!w.Claim.Takeover || l.Owner != state.Waiter(w))
 }
 
 // attempt runs a waiting claim again now that a key changed, and tells whether it was granted. If

@@ -60,6 +60,8 @@ func hintArgument(r *boardpb.Result, name string) string {
 	switch name {
 	case "$key":
 		return r.Key
+	case "$rule":
+		return r.Rule
 	case "$field":
 		return r.Field
 	case "$version":
@@ -138,6 +140,12 @@ func explainOutcome(r *boardpb.Result) (message, hint string) {
 		message = fmt.Sprintf("nothing to claim: %d held, %d delayed, %d parked, %d done", c.GetHeld(), c.GetDelayed(), c.GetParked(), c.GetDone())
 		if c.Blocked > 0 {
 			message += fmt.Sprintf(", %d blocked", c.Blocked)
+		}
+		if c.Cancelled > 0 {
+			message += fmt.Sprintf(", %d cancelled", c.Cancelled)
+		}
+		if r.Open {
+			return message, "claim with a wait: the queue is open, so more items are coming"
 		}
 		if c.Parked > 0 && c.Held+c.Delayed == 0 {
 			return message, "parked items do not come back by themselves; {claims-parked} says why they are parked"

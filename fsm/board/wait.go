@@ -11,7 +11,7 @@ import (
 var (
 	claimOp = newOp(operation[*boardpb.Claim]{role: writers, surface: leaseSurface, flags: needsLoop, keys: state.ClaimedKeys, recall: recallClaim, apply: Claim,
 		usesLevel2: func(o *boardpb.Claim) bool { return o.GetConfirmMs() != 0 },
-		usesLevel3: func(o *boardpb.Claim) bool { return o.GetMaxAttempts() != 0 },
+		usesLevel3: func(o *boardpb.Claim) bool { return limitsAttempt(o) },
 		reach:      func(o *boardpb.Claim) Reach { return Reach{Keys: state.ClaimedKeys(o)} },
 		key: func(o *boardpb.Claim) string {
 			if len(o.Keys) > 0 {
@@ -20,17 +20,19 @@ var (
 			return o.Key
 		},
 		checkWith: func(c *boardpb.Command, o *boardpb.Claim) *boardpb.Result {
-			return firstBad(checkKeys(o), checkDuration("duration_ms", o.DurationMs), checkConfirm(o.ConfirmMs, o.WaitMs), checkWait(c, o.WaitMs, state.MaxWaitMs))
+			return firstBad(checkKeys(o), checkDuration("duration_ms", o.DurationMs), checkConfirm(o.ConfirmMs, o.WaitMs), checkWait(c, o.WaitMs, state.MaxWaitMs),
+				checkTimeLimit(o.TimeLimitMs))
 		}})
 	claimNextOp = newOp(operation[*boardpb.ClaimNext]{role: writers, surface: leaseSurface, flags: needsLoop, recall: recallClaim, apply: ClaimNext,
 		usesLevel2: func(o *boardpb.ClaimNext) bool { return o.GetConfirmMs() != 0 },
-		usesLevel3: func(o *boardpb.ClaimNext) bool { return o.GetMaxAttempts() != 0 },
+		usesLevel3: func(o *boardpb.ClaimNext) bool { return limitsAttempt(o) },
 		reach:      func(o *boardpb.ClaimNext) Reach { return reachKeys(o.Pattern) },
 		checkWith: func(c *boardpb.Command, o *boardpb.ClaimNext) *boardpb.Result {
 			if _, why := state.ParsePattern(o.Pattern); why != "" {
 				return bad("pattern", "pattern %+q: %s", o.Pattern, why)
 			}
-			return firstBad(checkDuration("duration_ms", o.DurationMs), checkWait(c, o.WaitMs, state.MaxWaitMs), checkConfirm(o.ConfirmMs, o.WaitMs))
+			return firstBad(checkDuration("duration_ms", o.DurationMs), checkWait(c, o.WaitMs, state.MaxWaitMs), checkConfirm(o.ConfirmMs, o.WaitMs),
+				checkTimeLimit(o.TimeLimitMs))
 		}})
 	waitCancelOp = newOp(operation[*boardpb.WaitCancel]{role: writers, flags: needsLoop, reach: noKeys[*boardpb.WaitCancel], apply: WaitCancel,
 		recall: func(_ *state.Txn, k *boardpb.Kept, r *boardpb.Result) { r.Holder, r.Results = k.Who, keptGrants(k) },
@@ -85,7 +87,7 @@ func passes(r *boardpb.Result) bool {
 	case boardpb.Outcome_OUTCOME_HELD:
 		return true
 	case boardpb.Outcome_OUTCOME_NOT_READY:
-		return r.RetryAfterMs > 0 || r.Field == fieldBlocked // not parked
+		return r.RetryAfterMs > 0 || r.Field == fieldBlocked || isHeldBack(r) // not parked, cancelled or assigned
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
 		return r.Next == 0 // the whole queue was seen
 	}

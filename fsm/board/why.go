@@ -57,6 +57,7 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {
 		rows = append(rows, whyLease(b, key, shown(b, b.Lease(key)))...)
+		rows = append(rows, whySteered(b, key, b.Lease(key))...)
 		rows = append(rows, whyWaits(b, key)...)
 	}
 	if k.Live() {
@@ -111,6 +112,8 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("tried %d times", l.Attempts),
 			Wording: hint.New("{unpark $key}", key)})
+	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		rows = append(rows, whyCancelled(l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		rows = whyBlocked(b, l)
 	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED:
@@ -118,6 +121,9 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	default:
 		rows = append(rows, WhyRow{What: "free", Since: l.EndedWallMs, About: fmt.Sprintf("generation %d was the last", l.Generation),
 			Wording: hint.New("{claim $key}", key)})
+		if l.Assignee != "" || b.HoldOn(key).Why != "" { // the claim could be refused; later rows say why
+			rows[0].Wording = nil
+		}
 	}
 	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
@@ -125,9 +131,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}
-	if l.Dependents > 0 {
-		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d", l.Dependents)})
-	}
+	rows = append(rows, whyWaitedFor(b, l)...)
 	if l.ExpectedDependents > 0 {
 		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("rows of a backlog that need it and are not posted yet: %d", l.ExpectedDependents)})
 	}
@@ -148,9 +152,9 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 
 // whyWaits says who will get the key next. It looks at every claim that waits on the board.
 func whyWaits(b *state.Board, key string) (rows []WhyRow) {
-	n := 0
+	n, l := 0, b.Lease(key)
 	b.Waits(func(w *boardpb.Wait) bool {
-		if !wants(w, key) {
+		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) {
 			return true
 		}
 		if n++; n <= whyWaiting {

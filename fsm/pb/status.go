@@ -13,11 +13,13 @@ func (l *Lease) Status() ItemStatus {
 	case l == nil:
 	case l.State == LeaseState_LEASE_STATE_HELD:
 		return ItemStatus_ITEM_STATUS_HELD
+	case l.Cancelled:
+		return ItemStatus_ITEM_STATUS_CANCELLED
 	case l.State == LeaseState_LEASE_STATE_PARKED:
 		return ItemStatus_ITEM_STATUS_PARKED
 	case l.State == LeaseState_LEASE_STATE_DONE:
 		return ItemStatus_ITEM_STATUS_DONE
-	case l.Unmet > 0 && !planted.Bug("M42"):
+	case l.Unmet > 0 && !planted.Bug("M42"), l.Awaiting:
 		return ItemStatus_ITEM_STATUS_BLOCKED
 	case l.FreeTMs > 0:
 		return ItemStatus_ITEM_STATUS_DELAYED
@@ -29,7 +31,8 @@ func (l *Lease) Status() ItemStatus {
 
 // Unclaimable tells whether an item stays out of the queue until somebody acts.
 func (s ItemStatus) Unclaimable() bool {
-	return s == ItemStatus_ITEM_STATUS_DONE || s == ItemStatus_ITEM_STATUS_PARKED || s == ItemStatus_ITEM_STATUS_BLOCKED
+	return s == ItemStatus_ITEM_STATUS_DONE || s == ItemStatus_ITEM_STATUS_PARKED || s == ItemStatus_ITEM_STATUS_BLOCKED ||
+		s == ItemStatus_ITEM_STATUS_CANCELLED
 }
 
 // Word is the status of an item as answers write it: "blocked".

@@ -68,9 +68,12 @@ type board struct {
 	queues     []readyQueue      // by namespace
 	patterns   patternQueues
 	statuses   statusIndex
-	neededBy   btree.Set[string]   // prerequisite NUL unfinished dependent
-	expiring   []btree.Set[string] // by namespace, rev and key: the done items that its retention applies to
-	retention  Deadline            // when the next of those goes; zero: never
+	rules      patternMap[*ruleIndex]
+	after      afterIndex
+	neededBy   links
+	followers  links
+	expiring   []expiringItems // by namespace
+	retention  Deadline        // when the next of those goes; zero: never
 }
 
 // head holds the numbers of a board. A Txn works on a copy.
@@ -196,10 +199,12 @@ func (b *board) recount() {
 	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space = "", nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
-	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, btree.Set[string]{}
+	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
+	b.after, b.followers = afterIndex{}, links{}
+	b.indexRules()
 	b.expiring, b.statuses = nil, statusIndex{}
 	if len(b.schema.retaining) > 0 {
-		b.expiring = make([]btree.Set[string], len(b.schema.spaces))
+		b.expiring = make([]expiringItems, len(b.schema.spaces))
 	}
 	for i, space := range b.schema.spaces {
 		b.counts[i] = &boardpb.NamespaceCounts{Pattern: space.Pattern.String()}
@@ -237,6 +242,7 @@ func (b *board) recount() {
 	})
 	l := new(boardpb.Lease)
 	b.retried = 0
+	var followers []*boardpb.Lease // their groups count the items by themselves, so they come last
 	leaseTable.on(b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		rec := r.newest()
 		rec.now.readLease(l)
@@ -246,8 +252,14 @@ func (b *board) recount() {
 		b.indexItem(l, rec.now)
 		b.followNeeds(key, nil, l)
 		b.followTomb(key, nil, nil)
+		if len(activeAfter(l)) > 0 {
+			followers = append(followers, CloneLease(l))
+		}
 		return true
 	})
+	for _, l := range followers {
+		b.followAfter(l.Key, nil, l.After)
+	}
 	phaseTable.on(b).scan(func(id string, r *Record[*phaseRecord]) bool {
 		followStates(b, stateOf{ofPhase, id}, nil, r.newest())
 		return true

@@ -45,6 +45,7 @@ func (e *encoder) body(c *boardpb.Command) bool {
 		e.textField(1, o.Release.Key)
 		e.numberField(2, o.Release.Generation)
 		e.flagField(3, o.Release.Refund)
+		e.signedField(4, o.Release.RetryAfterMs)
 	case *boardpb.Command_Complete:
 		e.complete(o.Complete)
 	default:
@@ -92,6 +93,7 @@ func (e *encoder) claim(o *boardpb.Claim) {
 	e.signedField(5, o.WaitMs)
 	e.signedField(6, o.ConfirmMs)
 	e.numberField(7, uint64(o.MaxAttempts))
+	e.signedField(8, o.TimeLimitMs)
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {
@@ -118,6 +120,7 @@ func (e *encoder) claimNext(o *boardpb.ClaimNext) {
 	e.signedField(4, o.WaitMs)
 	e.signedField(5, o.ConfirmMs)
 	e.numberField(6, uint64(o.MaxAttempts))
+	e.signedField(7, o.TimeLimitMs)
 }
 
 // A field is written with its number, if it is set.

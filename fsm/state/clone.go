@@ -49,6 +49,8 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 		PostedVersion: l.PostedVersion, PostedPos: l.PostedPos, Priority: l.Priority, Needs: l.Needs,
 		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted, DelayMs: l.DelayMs,
 		MaxAttempts: l.MaxAttempts, EarlierAttempts: l.EarlierAttempts,
+		Cancelled: l.Cancelled, Assignee: l.Assignee, After: l.After, Awaiting: l.Awaiting, Unmatched: l.Unmatched, NeedsPos: l.NeedsPos,
+		TimeLimitMs: l.TimeLimitMs, Retried: l.Retried, Poster: l.Poster,
 	}
 	return to
 }
@@ -73,7 +75,7 @@ func cloneCluster(c *boardpb.ClusterRecord) *boardpb.ClusterRecord {
 
 func cloneCounts(c *boardpb.NamespaceCounts) *boardpb.NamespaceCounts {
 	return &boardpb.NamespaceCounts{Pattern: c.Pattern, Entries: c.Entries, Held: c.Held, Delayed: c.Delayed,
-		Parked: c.Parked, Done: c.Done, Ready: c.Ready, Blocked: c.Blocked}
+		Parked: c.Parked, Done: c.Done, Ready: c.Ready, Blocked: c.Blocked, Cancelled: c.Cancelled, Assigned: c.Assigned}
 }
 
 // CloneUsage shares the list of counts: Worked replaces it.

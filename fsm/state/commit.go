@@ -140,13 +140,14 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	}
 	b.retried += retriedStates(next, l) - retriedStates(rec, old)
 	b.followNeeds(key, old, l)
+	b.followAfter(key, activeAfter(old), activeAfter(l))
 	if !sameUntriedItem(old, l) { // one commit may unblock thousands, and these two look up each key
 		b.followNames(key, old, l)
 		b.followTomb(key, oldKeyOf(b, key), rec.current())
 	}
 	followStates(b, stateOf{ofLease, key}, rec, next)
 	x.account(rec.sum(), next.sum())
-	if old.Status() != l.Status() {
+	if old.Status() != l.Status() || old.GetAssignee() != l.GetAssignee() {
 		b.count(key, func(c *boardpb.NamespaceCounts) {
 			countLease(c, old, -1)
 			countLease(c, l, +1)
@@ -163,7 +164,7 @@ func oldKeyOf(b *board, key string) *Key {
 func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
 	switch {
 	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
-		return Deadline{l.ExpiresTMs, b.name, DeadlineLease, l.Key}, true
+		return Deadline{min(l.ExpiresTMs, TimeLimitEnd(l)), b.name, DeadlineLease, l.Key}, true
 	case l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.FreeTMs > 0:
 		return Deadline{l.FreeTMs, b.name, DeadlineDelay, l.Key}, true
 	}

@@ -1,6 +1,10 @@
 package state
 
-import boardpb "raftboard/fsm/pb"
+import (
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+)
 
 // The grace after an election protects holders who could not renew. From feature level 2 on it does not
 // hold up the delays of items or the ends of waits, which nobody renews. These may then end before
@@ -12,6 +16,14 @@ func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {
 		return l.FreeTMs
 	}
 	return when(c, l.FreeTMs)
+}
+
+// TimeLimitEnd is the board time at which the attempt under a held lease fails, however often it is renewed.
+func TimeLimitEnd(l *boardpb.Lease) int64 {
+	if l.TimeLimitMs == 0 {
+		return math.MaxInt64
+	}
+	return l.AcquiredTMs + l.TimeLimitMs
 }
 
 // WaitIsOver tells whether the time of a wait has run out.
@@ -31,7 +43,7 @@ func (s *State) delaysInGrace(each func(Deadline) bool) {
 func (x *Txn) DueItems(each func(Deadline) bool) {
 	more := true
 	visit := func(d Deadline) bool {
-		more = more && (d.Board != x.b.name || d.Kind == DeadlineWait || each(d))
+		more = more && (d.Board != x.b.name || d.Kind == DeadlineWait || d.Kind == DeadlineRate || each(d))
 		return more
 	}
 	x.b.due.Scan(func(d Deadline) bool { return x.Passed(d.T) && visit(d) })

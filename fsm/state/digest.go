@@ -201,12 +201,31 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	e.added(35, uint64(v.DelayMs))
 	e.added(36, uint64(v.MaxAttempts))
 	e.added(37, uint64(v.EarlierAttempts))
+	e.writeSteering(v)
 	for i, p := range v.Previous {
 		if p.PartialOmitted > 0 {
 			e.added(20, uint64(i+1))
 			e.u64(uint64(p.PartialOmitted))
 		}
 	}
+}
+
+func (e *encoder) writeSteering(v *boardpb.Lease) {
+	e.flagField(38, v.Cancelled)
+	e.textField(39, v.Assignee)
+	e.textsField(40, v.After)
+	e.flagField(41, v.Awaiting)
+	e.added(42, uint64(v.Unmatched))
+	e.added(43, v.NeedsPos)
+	e.added(44, uint64(v.TimeLimitMs))
+	if r := v.Retried; r != nil {
+		e.u64(45)
+		e.str(r.By)
+		e.str(r.Note)
+		e.str(r.ResultRef)
+		e.str(r.Worker)
+	}
+	e.textField(46, v.Poster)
 }
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {

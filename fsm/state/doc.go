@@ -21,7 +21,9 @@
 //	room.go, usage.go                               the board's cap and compaction, how namespaces are used
 //	view.go, past.go, recent.go, order.go, same.go  reading: now, at a rev, by rev, by what items say
 //	key.go, ref.go, marks.go, readers.go            keys, refs, what cites what, who read what
-//	queue.go, patternqueue.go                       an item's status, and the order of ready items
+//	queue.go, readyqueue.go, patternqueue.go        an item's status, and the order of ready items
+//	rules.go, hold.go, rate.go                      queue rules, whether they allow a grant, their rates
+//	after.go, links.go                              items that come after others, who waits for whom, cycles
 //	needs.go, delay.go, retention.go                prerequisites, delays, how long done items stay
 //	level.go, lane.go                               feature levels, lanes of idempotency keys
 //	level1backup.go                                 backups for callers that know only feature level 1

@@ -112,7 +112,7 @@ func (f *forking) leases() {
 		}
 		if len(copies) > 0 {
 			b.sum = b.sum.plus(f.s.loadLease(b, strings.Clone(l.Key), copies))
-			b.head.liveBytes += leaseOverhead + pastOverhead*uint64(len(copies)-1) + NeedsBytes(l.Needs)
+			b.head.liveBytes += leaseOverhead + pastOverhead*uint64(len(copies)-1) + listBytes(&l)
 		}
 		return true
 	})

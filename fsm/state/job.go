@@ -72,6 +72,7 @@ func (s *State) pauseInput(paused bool) {
 	case *boardpb.Command_BoardSet:
 		s.deadlines.pause(o.BoardSet.Name, paused)
 		s.delays.pause(o.BoardSet.Name, paused)
+		s.usedUpRates.pause(o.BoardSet.Name, paused)
 	}
 }
 
@@ -149,6 +150,7 @@ func (s *State) Adopt(name string) {
 		s.memory += b.memory
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
+		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])
 		s.SetCluster(func(c *boardpb.ClusterRecord) { c.Restores = max(c.Restores, scratch.cluster.Restores) })
 	}
 	s.boards[name] = b

@@ -78,6 +78,9 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Claim":          7,
 	"ClaimNext":      6,
 	"Lease":          36,
+	"Item":           10,
+	"Release":        4,
+	"Purge":          7,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

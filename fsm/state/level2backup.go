@@ -28,6 +28,25 @@ func level3Feature(r *boardpb.SnapshotRecord) string {
 	return ""
 }
 
+// steeringFeature is level3Feature for the newest state of an item. A cancelled item becomes a parked one, unless it
+// has needs, which count only for a parked one.
+func steeringFeature(v *View, r *boardpb.SnapshotRecord) string {
+	l := r.GetLease()
+	if l.GetAssignee() == "" && len(l.GetAfter()) == 0 && l.GetNeedsPos() == 0 && !l.GetCancelled() {
+		return ""
+	}
+	switch l = v.Board(r.Board).Lease(l.Key); {
+	case isDone(l):
+	case l.Assignee != "":
+		return "an assignee, for " + l.Key
+	case len(l.After) > 0:
+		return "an item that comes after others, " + l.Key
+	case len(l.Needs) > 0 && (l.Cancelled || l.NeedsPos > 0):
+		return "a cancelled or edited item with prerequisites, " + l.Key
+	}
+	return ""
+}
+
 // stripLevel3 returns r if it has nothing of level 3, nil if it has nothing else, and otherwise a copy without
 // the fields that firstLevel3Field lists. It never changes r, whose contents belong to the live state.
 func stripLevel3(level3 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {

@@ -85,14 +85,14 @@ func BudgetOf(c *boardpb.ClusterRecord) Budget {
 func (b *board) priced() uint64 {
 	var unfinished uint64
 	for _, c := range b.counts {
-		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked + c.Parked
+		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked + c.Parked + c.Cancelled // a retry needs no more room
 	}
 	records := keptTable.on(b).len() + messageTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() +
 		markTable.on(b).len() + pairTable.on(b).len() + waitTable.on(b).len() + memberTable.on(b).len() + executionTable.on(b).len() +
-		sparedTable.on(b).len()
+		sparedTable.on(b).len() + b.after.followed
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + retryMemory*b.retried + recordMemory*records +
-		loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()) + readersMemory*readerTable.on(b).len()
+		loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()) + readersMemory*readerTable.on(b).len()
 	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
 		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + b.newestPart().GetTotal()
 }

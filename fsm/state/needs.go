@@ -12,14 +12,15 @@ import (
 // item unblocks or blocks its dependents in the same commit.
 
 // IsPrerequisite tells whether need, the record under one of the keys that l needs, is still the item
-// that l was posted with. An item posted later under that key is another one, so needs form no cycle.
+// that l was posted with. An item posted later under that key is another one. An edit of the needs
+// counts as a new posting.
 func IsPrerequisite(need, l *boardpb.Lease) bool {
-	return need.GetPosted() && need.PostedPos < l.PostedPos
+	return need.GetPosted() && need.PostedPos < max(l.PostedPos, l.NeedsPos)
 }
 
-// activeNeeds are the needs of an unfinished item.
+// activeNeeds are the needs of an item that is neither done nor cancelled.
 func activeNeeds(l *boardpb.Lease) []string {
-	if isDone(l) {
+	if isDone(l) || l.GetCancelled() {
 		return nil
 	}
 	return l.GetNeeds()
@@ -28,20 +29,36 @@ func activeNeeds(l *boardpb.Lease) []string {
 // NeedsBytes is what the needs of an item count for against the board's cap.
 func NeedsBytes(needs []string) uint64 { return uint64(textBytes(needs) + needOverhead*len(needs)) }
 
+// listBytes is what the needs and the after of an item count for.
+func listBytes(l *boardpb.Lease) uint64 { return NeedsBytes(l.GetNeeds()) + NeedsBytes(l.GetAfter()) }
+
+// sameNeeds relies on each edit of the needs taking a position of its own.
+func sameNeeds(old, l *boardpb.Lease, list func(*boardpb.Lease) []string) bool {
+	return len(list(old)) == len(list(l)) && old.GetNeedsPos() == l.GetNeedsPos()
+}
+
+// ReplaceNeeds gives a copy of an item other needs, which name the items that are on the board now.
+func (x *Txn) ReplaceNeeds(l *boardpb.Lease, needs []string) {
+	l.Needs, l.NeedsPos = needs, x.takeQueuePos()
+}
+
 // linkNeeds counts an item among the dependents of its needs when it is posted or reopened, and takes
 // it out when it is finished or removed. l is nil for a record that goes.
 func (x *Txn) linkNeeds(old, l *boardpb.Lease) {
-	if len(old.GetNeeds()) != len(l.GetNeeds()) {
-		x.head.liveBytes += NeedsBytes(l.GetNeeds()) - NeedsBytes(old.GetNeeds())
+	if !sameNeeds(old, l, (*boardpb.Lease).GetNeeds) || len(old.GetAfter())+len(l.GetAfter()) > 0 {
+		x.head.liveBytes += listBytes(l) - listBytes(old)
 	}
-	switch was, is := len(activeNeeds(old)) > 0, len(activeNeeds(l)) > 0; {
-	case is && !was:
-		l.Unmet = x.addDependent(l, +1)
-	case was && !is:
+	if sameNeeds(old, l, activeNeeds) {
+		return
+	}
+	if len(activeNeeds(old)) > 0 {
 		x.addDependent(old, -1)
-		if l != nil {
-			l.Unmet = 0
-		}
+	}
+	if len(activeNeeds(l)) > 0 {
+		l.Unmet = x.addDependent(l, +1)
+		x.rewire(l.Key)
+	} else if l != nil {
+		l.Unmet = 0
 	}
 }
 
@@ -102,39 +119,49 @@ func (c *staged[V]) reserve(n int) {
 	}
 }
 
-// Dependents calls each for the unfinished items that need l, in the order of their keys. Items that
-// this Txn posted or reopened do not show.
+// Dependents calls each for the items that need l and are neither done nor cancelled. Below feature level 3,
+// items that this Txn posted or reopened do not show.
 func (x *Txn) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
-	prefix := l.Key + "\x00"
-	x.b.neededBy.Ascend(prefix, func(pair string) bool {
-		key, found := strings.CutPrefix(pair, prefix)
-		if !found {
-			return false
+	x.linked(&x.b.neededBy, l.Key, activeNeeds, func(dependent *boardpb.Lease) bool { return !IsPrerequisite(l, dependent) || each(dependent) })
+}
+
+// NextDependent is the first key behind another one of the items that needed l before this Txn, or "".
+func (x *Txn) NextDependent(l *boardpb.Lease, behind string) (key string) {
+	x.b.neededBy.pairs.Ascend(l.Key+"\x00"+behind+"\x00", func(pair string) bool {
+		if rest, found := strings.CutPrefix(pair, l.Key+"\x00"); found {
+			key = rest
 		}
-		dependent := x.Lease(key)
-		return len(activeNeeds(dependent)) == 0 || !IsPrerequisite(l, dependent) || each(dependent)
+		return false
+	})
+	return key
+}
+
+// Dependents calls each for the items that need l and are neither done nor cancelled, in the order of their keys.
+func (b *Board) Dependents(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
+	eachPair(b.neededBy, l.Key+"\x00", func(_, key string) bool {
+		dependent := b.Lease(key)
+		return dependent == nil || !IsPrerequisite(l, dependent) || each(dependent)
 	})
 }
 
-// followNeeds keeps the index from prerequisites to unfinished dependents.
+// followNeeds keeps the index from prerequisites to their dependents.
 func (b *board) followNeeds(key string, old, l *boardpb.Lease) {
-	was, is := activeNeeds(old), activeNeeds(l)
-	if len(was) == len(is) {
-		return // no commit replaces one list of needs by another
+	if sameNeeds(old, l, activeNeeds) {
+		return
 	}
-	for _, need := range was {
-		b.neededBy.Delete(need + "\x00" + key)
+	for _, need := range activeNeeds(old) {
+		b.neededBy.remove(need, key)
 	}
-	for _, need := range is {
+	for _, need := range activeNeeds(l) {
 		b.meter.spend(1)
-		b.neededBy.Insert(need + "\x00" + key)
+		b.neededBy.add(need, key)
 	}
 }
 
 // miscountedNeeds calls each for the items whose Unmet or Dependents is not what the other records imply.
 func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents uint32)) {
 	unmet, dependents := map[string]uint32{}, map[string]uint32{}
-	b.neededBy.Scan(func(pair string) bool {
+	b.neededBy.pairs.Scan(func(pair string) bool {
 		needKey, key, _ := strings.Cut(pair, "\x00")
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++

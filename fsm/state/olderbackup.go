@@ -72,7 +72,7 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if isOfJob(r) { // no restore continues one
 		return nil, nil
 	}
-	feature, converted := level3Feature(r), stripLevel3(b.level3, r)
+	feature, converted := cmp.Or(level3Feature(r), steeringFeature(b.view, r)), stripLevel3(b.level3, r)
 	if converted != nil && b.level < Level2 {
 		feature, converted = cmp.Or(feature, level2Feature(converted), runningDelay(b.view, converted)), stripLevel2(converted)
 	}

@@ -40,6 +40,18 @@ func (m *patternMap[V]) get(p Pattern) (none V) {
 	return none
 }
 
+func (m *patternMap[V]) empty() bool { return len(m.lengths) == 0 }
+
+// overlaps tells whether one of the patterns shares a key with p.
+func (m *patternMap[V]) overlaps(p Pattern) bool {
+	for _, list := range m.byEnds { // the answer does not depend on the order
+		if slices.ContainsFunc(list, func(one patternValue[V]) bool { return one.pattern.Overlaps(p) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // add takes a pattern that is not there yet.
 func (m *patternMap[V]) add(p Pattern, v V) {
 	if m.byEnds == nil {

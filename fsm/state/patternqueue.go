@@ -2,7 +2,6 @@ package state
 
 import (
 	"slices"
-	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -34,16 +33,15 @@ type patternQueues struct {
 	swept     uint64 // the clock at the last sweep
 }
 
-// FirstMatching is the key of the most urgent ready item of a pattern behind a position, or "". It also
-// returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
+// FirstMatching is the key of the most urgent item of a pattern behind a position that anybody may claim, or "". It
+// also returns the counts of the pattern, which the caller must not keep. What this Txn staged does not show.
 func (x *Txn) FirstMatching(p Pattern, after uint64) (key string, counts *boardpb.NamespaceCounts) {
 	q := x.b.patternQueue(p)
-	_, key = q.ready.first(after)
-	return key, &q.counts
+	return q.ready.first(x, "", after).key, &q.counts
 }
 
 func (b *board) patternQueue(p Pattern) *patternQueue {
-	c, prefix := &b.patterns, p.Prefix()
+	c := &b.patterns
 	c.clock++
 	if q := c.byPattern.get(p); q != nil {
 		q.used = c.clock
@@ -51,14 +49,7 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 	}
 	c.byPattern.meter = b.meter
 	q := &patternQueue{pattern: p, used: c.clock}
-	l := new(boardpb.Lease)
-	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
-		if p.Match(key) && b.space(key) != nil {
-			r.newest().now.readLease(l)
-			q.follow(l, +1)
-		}
-		return strings.HasPrefix(key, prefix)
-	})
+	b.eachMatching(p, func(l *boardpb.Lease) { q.follow(b.sectionOf(l.Key, l.Assignee), l, +1) })
 	c.clock += q.counts.Ready / patternQueueCopies // large queues bring the next sweep nearer
 	c.sweep(leaseTable.on(b).len())
 	q.used = c.clock
@@ -66,15 +57,9 @@ func (b *board) patternQueue(p Pattern) *patternQueue {
 	return q
 }
 
-func (q *patternQueue) follow(l *boardpb.Lease, sign int) {
+func (q *patternQueue) follow(in sectionName, l *boardpb.Lease, sign int) {
 	CountItem(&q.counts, l, sign)
-	switch {
-	case l.QueuePos == 0:
-	case sign > 0:
-		q.ready.add(l)
-	default:
-		q.ready.remove(l)
-	}
+	q.ready.follow(in, l, sign)
 }
 
 func (c *patternQueues) add(q *patternQueue) {
@@ -83,11 +68,11 @@ func (c *patternQueues) add(q *patternQueue) {
 }
 
 // follow adds a lease record to the queues that match it, or with sign -1 takes it out.
-func (c *patternQueues) follow(l *boardpb.Lease, sign, items int) {
+func (c *patternQueues) follow(in sectionName, l *boardpb.Lease, sign, items int) {
 	if len(c.all) == 0 {
 		return
 	}
-	c.byPattern.matching(l.Key, func(q *patternQueue) { q.follow(l, sign) })
+	c.byPattern.matching(l.Key, func(q *patternQueue) { q.follow(in, l, sign) })
 	c.clock++
 	c.sweep(items)
 }

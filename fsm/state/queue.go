@@ -2,14 +2,14 @@ package state
 
 import (
 	"cmp"
-
-	"github.com/tidwall/btree"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
 
 func isReady(l *boardpb.Lease) bool   { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY }
 func isDelayed(l *boardpb.Lease) bool { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED }
+func isHeld(l *boardpb.Lease) bool    { return l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD }
 func isDone(l *boardpb.Lease) bool    { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE }
 
 // countLease adds one lease to the count of its status, or with sign -1 takes it away.
@@ -28,6 +28,11 @@ func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
 		c.Delayed += n
 	case boardpb.ItemStatus_ITEM_STATUS_READY:
 		c.Ready += n
+	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		c.Cancelled += n
+	}
+	if l.GetAssignee() != "" && l.Pending() {
+		c.Assigned += n
 	}
 }
 
@@ -52,71 +57,55 @@ func CompareQueued(a, b *boardpb.Lease) int {
 	return cmp.Or(cmp.Compare(Priority(a), Priority(b)), cmp.Compare(a.GetQueuePos(), b.GetQueuePos()))
 }
 
-// readyQueue holds the keys of ready items by priority and position.
-type readyQueue struct {
-	byPriority []btree.Map[uint64, string] // nil until the first item: most namespaces never have one
-}
-
-func (q *readyQueue) add(l *boardpb.Lease) {
-	if q.byPriority == nil {
-		q.byPriority = make([]btree.Map[uint64, string], LastPriority+1)
-	}
-	q.byPriority[Priority(l)].Load(l.QueuePos, l.Key)
-}
-
-func (q *readyQueue) remove(l *boardpb.Lease) {
-	if q.byPriority != nil {
-		q.byPriority[Priority(l)].Delete(l.QueuePos)
-	}
-}
-
-// first is the most urgent item behind a position; pos 0 means that there is none.
-func (q *readyQueue) first(after uint64) (pos uint64, key string) {
-	for i := 0; i < len(q.byPriority) && pos == 0; i++ {
-		q.byPriority[i].Ascend(after+1, func(p uint64, k string) bool {
-			pos, key = p, k
-			return false
-		})
-	}
-	return pos, key
-}
-
-// NextQueued is the first ready item of a namespace behind a position; 0 is none.
-// What this Txn staged does not show.
-func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
-	return x.b.queues[s.Number].first(after)
-}
-
 // indexItem enters a lease record into the orders that depend on the table of namespaces.
 func (b *board) indexItem(l *boardpb.Lease, stored *packed) {
-	space := b.space(l.Key)
-	if space == nil {
-		return
+	if space := b.space(l.Key); space != nil {
+		b.statuses.add(stored)
+		b.followItem(space, l, +1)
 	}
-	if l.QueuePos > 0 {
-		b.queues[space.Number].add(l)
-	}
-	if space.expires(l) {
-		b.expiring[space.Number].Insert(revKey(l.Rev, l.Key))
-	}
-	b.statuses.add(stored)
-	b.patterns.follow(l, +1, leaseTable.on(b).len())
 }
 
 // unindexItem undoes indexItem.
 func (b *board) unindexItem(l *boardpb.Lease) {
-	space := b.space(l.Key)
-	if space == nil {
-		return
+	if space := b.space(l.Key); space != nil {
+		b.statuses.remove(l)
+		b.followItem(space, l, -1)
 	}
-	if l.QueuePos > 0 {
-		b.queues[space.Number].remove(l)
+}
+
+func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
+	in := b.sectionOf(l.Key, l.Assignee)
+	for _, r := range in.rules {
+		r.counts.add(l, sign)
 	}
-	if space.expires(l) {
-		b.expiring[space.Number].Delete(revKey(l.Rev, l.Key))
+	b.queues[space.Number].follow(in, l, sign)
+	b.patterns.follow(in, l, sign, leaseTable.on(b).len())
+	b.countForFollowers(l, sign)
+	switch {
+	case !space.expires(l):
+	case sign > 0:
+		b.expiring[space.Number].of(l).Insert(revKey(l.Rev, l.Key))
+	default:
+		b.expiring[space.Number].of(l).Delete(revKey(l.Rev, l.Key))
 	}
-	b.statuses.remove(l)
-	b.patterns.follow(l, -1, leaseTable.on(b).len())
+}
+
+// eachMatching calls each for the committed lease records of a pattern. It uses one message for all.
+func (b *board) eachMatching(p Pattern, each func(*boardpb.Lease)) {
+	l, prefix := new(boardpb.Lease), p.Prefix()
+	leaseTable.on(b).index.Ascend(prefix, func(key string, r *Record[*leaseRecord]) bool {
+		if b.meter.spend(1); p.Match(key) && b.space(key) != nil {
+			r.newest().now.readLease(l)
+			each(l)
+		}
+		return !p.Literal() && strings.HasPrefix(key, prefix)
+	})
+}
+
+// ItemKeys calls each for the keys with a lease record and their statuses, in order from one key on.
+// What this Txn staged does not show.
+func (x *Txn) ItemKeys(from string, each func(key string, status boardpb.ItemStatus) bool) {
+	leaseTable.on(x.b).index.Ascend(from, func(key string, r *Record[*leaseRecord]) bool { return each(key, r.newest().now.status()) })
 }
 
 // notePosting fills in what belongs to one posting of a key, and clears it when the item is deleted.
@@ -127,6 +116,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	switch {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
+		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
 	case !old.GetPosted() && x.AtLevel(Level2):
 		l.PostedVersion, l.PostedPos = x.Key(l.Key).NewestVersion(), x.takeQueuePos()
 		if l.EndedBy == boardpb.EndedBy_ENDED_BY_REOPENED {
@@ -159,6 +149,9 @@ func (x *Txn) placeInQueue(l *boardpb.Lease) {
 		l.QueuePos = x.takeQueuePos()
 	}
 }
+
+// NextQueuePos is above the position of every item that is posted.
+func (x *Txn) NextQueuePos() uint64 { return x.head.nextQueuePos }
 
 func (x *Txn) takeQueuePos() uint64 {
 	x.head.nextQueuePos++

@@ -143,12 +143,30 @@ func (r *reader) lease(l *boardpb.Lease) {
 	l.Unmet, l.Dependents, l.ExpectedDependents = uint32(r.added(31)), uint32(r.added(32)), uint32(r.added(33))
 	l.PartialOmitted, l.DelayMs = uint32(r.added(34)), int64(r.added(35))
 	l.MaxAttempts, l.EarlierAttempts = uint32(r.added(36)), uint32(r.added(37))
+	r.steering(l)
 	for r.has(20) {
 		if i := r.u64() - 1; i < uint64(len(l.Previous)) {
 			l.Previous[i].PartialOmitted = r.u32()
 		} else {
 			r.fail()
 		}
+	}
+}
+
+func (r *reader) steering(l *boardpb.Lease) {
+	l.Cancelled, l.Assignee, l.After, l.Retried, l.Poster = r.added(38) != 0, "", nil, nil, ""
+	if r.has(39) {
+		l.Assignee = r.str()
+	}
+	if r.has(40) {
+		l.After = r.strs()
+	}
+	l.Awaiting, l.Unmatched, l.NeedsPos, l.TimeLimitMs = r.added(41) != 0, uint32(r.added(42)), r.added(43), int64(r.added(44))
+	if r.has(45) {
+		l.Retried = &boardpb.Retried{By: r.str(), Note: r.str(), ResultRef: r.str(), Worker: r.str()}
+	}
+	if r.has(46) {
+		l.Poster = r.str()
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protodelim"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -201,6 +203,11 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 	case *boardpb.SnapshotRecord_Lease:
 		if l := v.Lease; isDone(l) && s.AtLevel(Level2) { // keep_done_ms starts anew, or it could empty a backup at once
 			l.AcquiredTMs, l.EndedTMs = s.T()-(l.EndedTMs-l.AcquiredTMs), s.T()
+		}
+	case *boardpb.SnapshotRecord_QueueRule: // its recent grants count for one more window at most
+		v.QueueRule = proto.CloneOf(v.QueueRule)
+		for _, g := range v.QueueRule.Grants {
+			g.TMs = min(g.TMs, s.T())
 		}
 	case *boardpb.SnapshotRecord_Member:
 		v.Member.IdleTMs = s.T()

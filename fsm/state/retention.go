@@ -3,6 +3,8 @@ package state
 import (
 	"math"
 
+	"github.com/tidwall/btree"
+
 	boardpb "raftboard/fsm/pb"
 )
 
@@ -18,7 +20,26 @@ func (s *Schema) Retains() bool { return len(s.retaining) > 0 }
 // expires tells whether the retention of the namespace applies to an item. It spares one whose
 // result another item is still going to need.
 func (s *Space) expires(l *boardpb.Lease) bool {
-	return s.retains() && isDone(l) && l.Dependents == 0 && l.ExpectedDependents == 0
+	return s.retains() && (isDone(l) || l.Cancelled) && l.Dependents == 0 && l.ExpectedDependents == 0
+}
+
+// expiringItems are the done and the cancelled items that a namespace's retention applies to, by rev and key. Each
+// kind has its own count, so that cancelling a backlog pushes out no results.
+type expiringItems [2]btree.Set[string]
+
+func (e *expiringItems) of(l *boardpb.Lease) *btree.Set[string] {
+	if l.Cancelled {
+		return &e[1]
+	}
+	return &e[0]
+}
+
+// eachExpiring visits both kinds of each namespace that has a retention.
+func (b *board) eachExpiring(each func(space *Space, items *btree.Set[string])) {
+	for _, space := range b.schema.retaining {
+		each(space, &b.expiring[space.Number][0])
+		each(space, &b.expiring[space.Number][1])
+	}
 }
 
 // expiry is when a done item goes, if it is the oldest of count such items.
@@ -35,17 +56,16 @@ func (s *Space) expiry(l *boardpb.Lease, count int) int64 {
 // followRetention moves the board's deadline for removing done items. A closed board stays as it is.
 func (s *State) followRetention(b *board) {
 	var next Deadline
-	for _, space := range b.schema.retaining {
-		done := &b.expiring[space.Number]
+	b.eachExpiring(func(space *Space, done *btree.Set[string]) {
 		oldest, found := done.Min()
 		if !found || b.head.closedRev > 0 {
-			continue
+			return
 		}
 		_, key := splitRevKey(oldest)
 		if t := space.expiry(b.lease(key), done.Len()); t != math.MaxInt64 && (next.Kind == 0 || t < next.T) {
 			next = Deadline{T: t, Board: b.name, Kind: DeadlineRetention}
 		}
-	}
+	})
 	if next == b.retention {
 		return
 	}
@@ -64,9 +84,9 @@ func (s *State) RetentionDue(board string) bool {
 // Expired lists up to limit done items that their namespaces no longer keep, the oldest first.
 // What this Txn staged does not show.
 func (x *Txn) Expired(limit int) (keys []string) {
-	for _, space := range x.b.schema.retaining {
-		count := x.b.expiring[space.Number].Len()
-		x.b.expiring[space.Number].Scan(func(at string) bool {
+	x.b.eachExpiring(func(space *Space, items *btree.Set[string]) {
+		count := items.Len()
+		items.Scan(func(at string) bool {
 			_, key := splitRevKey(at)
 			if t := space.expiry(x.b.lease(key), count); len(keys) == limit || t == math.MaxInt64 || !x.Passed(t) {
 				return false
@@ -74,7 +94,7 @@ func (x *Txn) Expired(limit int) (keys []string) {
 			keys, count = append(keys, key), count-1
 			return true
 		})
-	}
+	})
 	return keys
 }
 
@@ -87,7 +107,7 @@ func (x *Txn) KeyBytes(key string) (n uint64) {
 	}
 	x.Spared(key, func(e *boardpb.Entry) bool { n += EntryBytes(e); return true })
 	if l := x.Lease(key); l != nil {
-		n += leaseOverhead + x.pastBytes(key) + NeedsBytes(l.Needs)
+		n += leaseOverhead + x.pastBytes(key) + listBytes(l)
 	}
 	return n
 }

@@ -41,6 +41,7 @@ func (b *board) sound() error {
 	s.messages()
 	s.spared()
 	s.removed()
+	s.rules()
 	s.files()
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
 		rev, sub := uint64(0), uint32(0)
@@ -121,6 +122,8 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 		s.must(l.State > 0 && l.State <= boardpb.LeaseState_LEASE_STATE_DONE && len(l.Previous) <= MaxPrevious &&
 			within(l.ExpiresTMs, l.FreeTMs, l.DurationMs, l.HeartbeatTMs), "the lease of %q is incomplete", key)
 		s.must(soundOrder(l) && l.PostedPos < max(1, s.b.head.nextQueuePos), "the priority or the prerequisites of %q are not valid", key)
+		s.must(soundAfter(l) && within(l.TimeLimitMs) && l.NeedsPos < max(1, s.b.head.nextQueuePos) && (l.Assignee == "" || CheckName(l.Assignee) == "") &&
+			(!l.Cancelled || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED), "the steering of %q is not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}
 	s.bytes += leaseOverhead + pastOverhead*uint64(len(rec.past.versions))
@@ -128,7 +131,7 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 		l.QueuePos < s.b.head.nextQueuePos && !s.places[l.QueuePos], "%q has no place of its own in the queue", key)
 	s.must(!s.places[l.PostedPos], "%q has no place of its own in the queue", key)
 	s.places[l.QueuePos], s.places[l.PostedPos] = l.QueuePos > 0, l.PostedPos > 0
-	s.bytes += NeedsBytes(l.Needs)
+	s.bytes += listBytes(l)
 	return s.err == nil
 }
 

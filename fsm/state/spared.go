@@ -27,7 +27,8 @@ func (e *encoder) spared(board string, v *boardpb.Entry) Sum {
 	return e.sum()
 }
 
-// namedRefs are the refs of an item's result or partial work. A free key that nobody posted names nothing,
+// namedRefs are the refs of an item's result, or of its partial work and the result that was sent back.
+// A free key that nobody posted names nothing,
 // since a full board may forget its whole record.
 func namedRefs(l *boardpb.Lease) []string {
 	switch {
@@ -37,6 +38,9 @@ func namedRefs(l *boardpb.Lease) []string {
 		return []string{l.ResultRef}
 	}
 	refs := slices.Clip(l.PartialRefs)
+	if earlier := l.Retried.GetResultRef(); earlier != "" {
+		refs = append(refs, earlier)
+	}
 	for _, p := range l.Previous {
 		refs = append(refs, p.PartialRefs...)
 	}

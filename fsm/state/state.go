@@ -19,7 +19,8 @@ type State struct {
 	applied, term uint64
 	memory        uint64 // what all boards count against the budget
 	deadlines     *schedule
-	delays        *schedule  // those of the kinds DeadlineDelay and DeadlineWait once more
+	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
+	usedUpRates   *schedule  // and those of the last kind that hold claims back
 	digests       []digestAt // of the last entries, oldest first; Views share the array
 	garbage       *garbage
 	meter         *meter
@@ -52,15 +53,16 @@ func New() *State { return newState(new(garbage), new(meter)) }
 
 func newState(g *garbage, m *meter) *State {
 	s := &State{
-		garbage:   g,
-		meter:     m,
-		enc:       encoder{meter: m},
-		cluster:   &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
-		boards:    map[string]*board{},
-		deadlines: newSchedule(),
-		delays:    newSchedule(),
-		touched:   map[string]*board{},
-		shown:     btree.NewMap[string, *published](8),
+		garbage:     g,
+		meter:       m,
+		enc:         encoder{meter: m},
+		cluster:     &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},
+		boards:      map[string]*board{},
+		deadlines:   newSchedule(),
+		delays:      newSchedule(),
+		usedUpRates: newSchedule(),
+		touched:     map[string]*board{},
+		shown:       btree.NewMap[string, *published](8),
 	}
 	for i, t := range tables {
 		s.txn.staged[i] = t.newStaged()
@@ -204,6 +206,7 @@ func (s *State) DropBoard(name string) {
 	s.memory -= b.memory
 	s.deadlines.replace(name, nil)
 	s.delays.replace(name, nil)
+	s.usedUpRates.replace(name, nil)
 	for id := range b.wanted.ids {
 		s.served = append(s.served, Served{name, id, nil})
 	}
@@ -249,6 +252,7 @@ const (
 	DeadlineParts                             // a restore that nobody goes on with
 	DeadlineWait                              // the end of a claim's wait; ID is its number
 	DeadlineRetention                         // done items that their namespace no longer keeps
+	DeadlineRate                              // grants that stop counting against a rate; ID is the pattern of the rule
 )
 
 func (d Deadline) before(o Deadline) bool {

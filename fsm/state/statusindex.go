@@ -1,6 +1,8 @@
 package state
 
 import (
+	"strings"
+
 	"github.com/tidwall/btree"
 
 	boardpb "raftboard/fsm/pb"
@@ -59,4 +61,16 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	} else if b.statuses[i] != nil {
 		b.statuses[i].Ascend(from, peek)
 	}
+}
+
+// ItemsUnder calls each for the lease records of a pattern whose status passes a test, which may be nil. It reads no
+// other records, and uses one message for all.
+func (b *Board) ItemsUnder(p Pattern, wanted func(boardpb.ItemStatus) bool, each func(*boardpb.Lease) bool) {
+	prefix, peek := p.Prefix(), peeking(func(_ string, l *boardpb.Lease) bool { return each(l) }, false)
+	b.packedLeases(prefix, func(key string, l *packed) bool {
+		if wanted != nil && !wanted(l.status()) || !p.Match(key) {
+			return !p.Literal() && strings.HasPrefix(key, prefix)
+		}
+		return peek(key, l) && !p.Literal()
+	})
 }

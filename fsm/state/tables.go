@@ -34,4 +34,5 @@ var tables, tableByArm = listTables(
 	plain(jobTable, "job", func(*boardpb.Job) string { return jobKey }, (*encoder).job, descriptor{}),
 	plain(sparedTable, "spared", keyOfSpared, (*encoder).spared, descriptor{commit: (*Txn).commitSpared, fork: (*forking).spared}),
 	plain(removedTable, "removed", func(*boardpb.Removed) string { return removedKey }, (*encoder).removed, descriptor{fork: (*forking).removed}),
+	plain(ruleTable, "queue_rule", nil, (*encoder).rule, descriptor{commit: (*Txn).commitRules, load: loadRule, fork: (*forking).rules}),
 )

@@ -28,6 +28,11 @@ type Txn struct {
 
 	loopCopies []*boardpb.Loop // from CloneLoop
 
+	rules    []*ruleIndex     // those that it changed, or counts for
+	groups   []*afterGroup    // the same for entries of after
+	groupsOf *board           // which has those
+	rewired  staged[struct{}] // items whose needs or after it linked
+
 	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
 	oldFrom       replaced                   // up to where history was given up for room
 	cited         []string                   // refs that this Txn cites
@@ -111,6 +116,9 @@ func (s *State) BeginTxn(boardName string, cmd *boardpb.Command) *Txn {
 func (x *Txn) Discard() {
 	x.changed.each(func(t anyTable) { x.staged[t.describe().position].reset() })
 	x.changed = 0
+	x.discardRules()
+	x.discardGroups()
+	x.rewired.reset()
 	clear(x.answers)
 	x.answers = x.answers[:0]
 	x.served, x.trimmedOnly = nil, nil
@@ -246,6 +254,8 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	old := x.Lease(l.Key)
 	x.notePosting(old, l)
 	x.linkNeeds(old, l)
+	flipped := x.linkAfter(old, l)
+	x.countForRules(old, l)
 	x.placeInQueue(l)
 	if old == nil {
 		x.head.liveBytes += leaseOverhead
@@ -260,6 +270,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	}
 	leaseTable.put(x, l.Key, l, false)
 	x.updateDependents(old, l)
+	x.updateFollowers(flipped)
 }
 
 func holder(l *boardpb.Lease) string {

@@ -19,6 +19,7 @@ type View struct {
 	boards        *btree.Map[string, *published]
 	digests       []digestAt // oldest first, by index
 	next          int64
+	rateDeadline  int64
 	pending       bool
 	overdue       bool
 	preparedJob   uint64
@@ -37,15 +38,17 @@ type published struct {
 	settSum  Sum
 	memory   uint64
 
-	indexes  [maxTables]any // an Index for each table of the list
-	citing   *btree.Set[string]
-	said     *btree.Set[string]
-	changes  eventLog
-	notes    eventLog
-	counts   []*boardpb.NamespaceCounts
-	statuses publishedStatuses
-	current  *btree.Map[uint64, *orderBlock]
-	authors  *btree.Map[string, uint32]
+	indexes   [maxTables]any // an Index for each table of the list
+	citing    *btree.Set[string]
+	said      *btree.Set[string]
+	neededBy  *btree.Set[string]
+	followers *btree.Set[string]
+	changes   eventLog
+	notes     eventLog
+	counts    []*boardpb.NamespaceCounts
+	statuses  publishedStatuses
+	current   *btree.Map[uint64, *orderBlock]
+	authors   *btree.Map[string, uint32]
 }
 
 // Publish makes the View of the state now. Boards that no entry touched since the last
@@ -64,6 +67,9 @@ func (s *State) Publish(last *View) *View {
 		v.next, v.pending = d.T, true
 		v.overdue = s.AnyDue()
 	}
+	if d, ok := s.usedUpRates.Min(); ok {
+		v.rateDeadline = d.T
+	}
 	if j := s.Job(); j != nil {
 		v.overdue, v.forkSource = true, s.forkSource
 		if p := s.preparation; p != nil && p.result != nil {
@@ -80,7 +86,7 @@ func (b *board) publish(at uint64) *published {
 		name: b.name, at: at, head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
 		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
 		authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
-		statuses: b.statuses.publish(), memory: b.memory,
+		statuses: b.statuses.publish(), memory: b.memory, neededBy: b.neededBy.publish(), followers: b.followers.publish(),
 	}
 }
 
@@ -175,6 +181,8 @@ type Board struct {
 	scope     *executionScope // set together with execution
 	rests     *ancestry       // nil until a mark is asked for
 	meter     *meter          // set for the source of a fork
+
+	ruleStates *[]RuleState // nil until they are asked for
 }
 
 func (b *Board) Name() string                     { return b.name }

@@ -31,11 +31,11 @@ func WaitID(principal, loop string, seq uint64, key string) string {
 }
 
 func waitID(w *boardpb.Wait) string {
-	return WaitID(waiter(w), w.Loop, w.Seq, w.IdempotencyKey)
+	return WaitID(Waiter(w), w.Loop, w.Seq, w.IdempotencyKey)
 }
 
-// waiter is the principal that a wait is of.
-func waiter(w *boardpb.Wait) string {
+// Waiter is the principal that a wait is of.
+func Waiter(w *boardpb.Wait) string {
 	if w.ActingFor != "" {
 		return w.ActingFor
 	}
@@ -51,6 +51,7 @@ type waitOrder struct {
 	ids   map[string]uint64
 
 	byPattern patternMap[*patternLine] // those of next once more
+	uneven    int                      // claims of several keys, and takeovers
 
 	watched  map[uint64][]Watched // by number: what waits for news watch beside files, if anything
 	patterns int                  // in watched
@@ -78,6 +79,11 @@ func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
 	}
 	for _, key := range ClaimedKeys(w.Claim) {
 		change(key + "\x00" + numberKey(w.Number))
+	}
+	if isUneven(w.Claim) && there {
+		b.wanted.uneven++
+	} else if isUneven(w.Claim) {
+		b.wanted.uneven--
 	}
 	if w.Next != nil {
 		b.followPatternWait(w, there)
@@ -250,7 +256,7 @@ func (x *Txn) Stirs() (news, more bool) {
 // a member did, or an item is no longer put off. To look who is costs as much as there are loops, and
 // most commands only renew one.
 func (x *Txn) ChangesWork() bool {
-	if len(waitTable.staged(x).list)+len(memberTable.staged(x).list) > 0 {
+	if len(waitTable.staged(x).list)+len(memberTable.staged(x).list)+len(ruleTable.staged(x).list) > 0 {
 		return true
 	}
 	for i := range loopTable.staged(x).list {
@@ -298,7 +304,7 @@ func (x *Txn) Delayed() bool {
 			n++
 		}
 	}
-	return n > 0
+	return n > 0 || x.anyRateUsedUp()
 }
 
 // ChangedLease is a key whose lease a Txn has changed. Lease is nil if the record goes.

@@ -37,23 +37,36 @@ func (x *Txn) AwaitedByPattern(key string) (found bool) {
 
 // PatternWaits goes through the waiting claims of patterns while one Txn ends them.
 type PatternWaits struct {
-	x     *Txn
-	ended map[*patternLine]int // how many at the head of a line are known to have ended
+	x      *Txn
+	passed map[lineFor]int // how many at the head of a line are known to have ended, or to be of another name
+}
+
+// lineFor is a line as the items of one assignee see it.
+type lineFor struct {
+	line     *patternLine
+	assignee string
 }
 
 // PatternWaits holds until the Txn commits or discards. A wait that the Txn began does not show.
 func (x *Txn) PatternWaits() PatternWaits { return PatternWaits{x: x} }
 
-// First is the oldest wait whose pattern matches the key, or nil.
-func (ws *PatternWaits) First(key string) *boardpb.Wait {
-	first, staged := "", waitTable.staged(ws.x)
+// First is the oldest wait whose pattern matches the key, or nil. An assignee leaves only its own waits.
+func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
+	first, staged, table := "", waitTable.staged(ws.x), waitTable.on(ws.x.b)
+	passes := func(number string) bool {
+		if staged.lookup(number) != nil || assignee == "" {
+			return staged.lookup(number) != nil
+		}
+		w, _ := table.get(number)
+		return Waiter(w) != assignee
+	}
 	ws.x.b.wanted.byPattern.matching(key, func(line *patternLine) {
-		i := ws.ended[line]
-		for ; i < len(line.numbers) && staged.lookup(line.numbers[i]) != nil; i++ {
-			if ws.ended == nil {
-				ws.ended = map[*patternLine]int{}
+		i := ws.passed[lineFor{line, assignee}]
+		for ; i < len(line.numbers) && passes(line.numbers[i]); i++ {
+			if ws.passed == nil {
+				ws.passed = map[lineFor]int{}
 			}
-			ws.ended[line] = i + 1
+			ws.passed[lineFor{line, assignee}] = i + 1
 		}
 		if i < len(line.numbers) && (first == "" || line.numbers[i] < first) {
 			first = line.numbers[i]
@@ -62,6 +75,15 @@ func (ws *PatternWaits) First(key string) *boardpb.Wait {
 	if first == "" {
 		return nil
 	}
-	w, _ := waitTable.on(ws.x.b).get(first)
+	w, _ := table.get(first)
+	return w
+}
+
+// NextWait is the first wait behind a number, or nil. What this Txn staged does not show.
+func (x *Txn) NextWait(behind uint64) (w *boardpb.Wait) {
+	waitTable.on(x.b).index.Ascend(numberKey(behind+1), func(_ string, r *Record[*boardpb.Wait]) bool {
+		w = r.newest()
+		return false
+	})
 	return w
 }

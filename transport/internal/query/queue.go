@@ -13,15 +13,18 @@ func mayReadKey(b *state.Board, actor *boardpb.Actor, key string) *boardpb.Resul
 }
 
 func readQueue(b *state.Board, actor *boardpb.Actor, q *wirepb.QueueQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	progress, refused := board.ProgressOf(b, q.Pattern)
+	progress, refused := board.ProgressFor(b, q.Pattern, state.Principal(actor))
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck}
+	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck, ForOthers: progress.ForOthers}
+	out.Counts.Parked += out.Counts.Cancelled // for older clients
+	pattern, _ := state.ParsePattern(q.Pattern)
+	out.Open, out.Rules = b.OpenRule(pattern) != "", ruleRows(b, actor, pattern)
 	for _, l := range progress.Parked {
 		if mayReadKey(b, actor, l.Key) == nil {
 			shown := state.CloneLease(l)
-			shown.Needs = nil // ten long lists would not fit into an answer
+			shown.Needs, shown.After = nil, nil // ten long lists would not fit into an answer
 			out.Parked = append(out.Parked, shown)
 		}
 	}

@@ -138,6 +138,10 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 		answer.Answer = &wirepb.ReadResponse_Desks{Desks: listDesks(b, q.Desks)}
 	case *wirepb.ReadRequest_Queue:
 		return readQueue(b, actor, q.Queue, answer)
+	case *wirepb.ReadRequest_Rules:
+		return readRules(b, actor, q.Rules, answer)
+	case *wirepb.ReadRequest_Endings:
+		return readEndings(b, actor, q.Endings, answer)
 	case *wirepb.ReadRequest_Results:
 		return readResults(b, actor, q.Results, answer)
 	case *wirepb.ReadRequest_Events:
@@ -312,6 +316,10 @@ func leases(b *state.Board, q *wirepb.LeasesQuery, answer *wirepb.ReadResponse) 
 func leaseRow(b *state.Board, row board.LeaseRow) *wirepb.LeaseRow {
 	out := &wirepb.LeaseRow{Lease: row.Lease, ExpiresInMs: row.ExpiresIn, ExpiresTMs: row.ExpiresT,
 		MissedKeepalives: row.Missed, Status: row.Lease.Status(), FreeInMs: board.FreeIn(b, row.Lease), BlockedBy: board.BlockedBy(b, row.Lease)}
+	if out.Status == boardpb.ItemStatus_ITEM_STATUS_READY {
+		hold := b.HoldOn(row.Lease.Key)
+		out.HeldBack, out.Rule = hold.Why, hold.Rule.GetPattern()
+	}
 	if row.ExpiresT != 0 { // an estimate: only board time decides
 		out.ExpiresWallMs = b.Wall() + row.ExpiresIn
 	}
@@ -373,7 +381,7 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 			return boardpb.Surface_SURFACE_LEASE
 		}
 		return boardpb.Surface_SURFACE_KV
-	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Results:
+	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

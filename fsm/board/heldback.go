@@ -1,0 +1,72 @@
+package board
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// heldBack refuses a claim by name that a queue rule does not allow now, or returns nil. A renewal is no grant.
+func heldBack(x *state.Txn, keys []string) *boardpb.Result {
+	if x.RuleCount() == 0 {
+		return nil
+	}
+	key, hold := x.HoldOnAll(slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		l := x.Lease(key)
+		return l != nil && callerOf(x).holds(l)
+	}))
+	if hold.Why == "" {
+		return nil
+	}
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: key, Generation: x.Lease(key).GetGeneration()}
+	describeHold(x, r, hold)
+	return r
+}
+
+func describeHold(x *state.Txn, r *boardpb.Result, hold state.Hold) {
+	r.Field, r.Rule = hold.Why, hold.Rule.GetPattern()
+	if hold.Until > 0 {
+		r.RetryAfterMs = max(1, hold.Until-x.T())
+	}
+}
+
+func isHeldBack(r *boardpb.Result) bool {
+	return r.Field == boardpb.FieldPaused || r.Field == boardpb.FieldRunningLimit || r.Field == boardpb.FieldRateLimit
+}
+
+// describePassedOver adds to an answer without an item why the ready ones did not count, and whether more will come.
+func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces []*state.Space) {
+	if x.RuleCount() == 0 && r.Counts.Assigned == 0 {
+		return
+	}
+	r.Open = x.IsOpen(p)
+	if r.Counts.Ready == 0 {
+		return
+	}
+	if describeHold(x, r, x.PatternHold(p, spaces, Caller(x))); r.Field == "" && r.Counts.Assigned > 0 {
+		r.Field = boardpb.FieldAssigned
+	}
+}
+
+// ServeWait gives a waiting claim the answer that a new claim would get, unless that is to wait. The Txn must
+// have changed no item, because the queues would not show that.
+func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
+	key := ""
+	switch {
+	case w.Files != nil:
+		return false
+	case w.Next != nil:
+		p, _ := state.ParsePattern(w.Next.Pattern) // checked when it was claimed
+		spaces, _ := leasedSpaces(x.Schema(), p)
+		if key = x.FirstClaimable(p, spaces, state.Waiter(w), 0); key == "" {
+			return false
+		}
+	}
+	attempt(x, w, key)
+	return x.Wait(w.Number) == nil
+}
+
+// DefersServing tells whether waiting claims must be served after this commit instead of in it. A rule that eases
+// lets items through that the commit has not changed, and those may be more urgent than the ones that it has.
+func DefersServing(x *state.Txn) bool { return len(x.EasedRules()) > 0 || x.AddsRule() }

@@ -1,0 +1,132 @@
+package board
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/planted"
+)
+
+// This file has the changes to one item that package steer applies to many.
+
+// LeasedSpaces lists the leased namespaces that a pattern meets, or refuses it.
+func LeasedSpaces(x *state.Txn, p state.Pattern) ([]*state.Space, *boardpb.Result) {
+	return leasedSpaces(x.Schema(), p)
+}
+
+// Poster is who posted an item, or "" if the board no longer knows.
+func Poster(x *state.Txn, l *boardpb.Lease) string {
+	if l.Poster != "" {
+		return l.Poster
+	}
+	return inputOf(x, l).GetAuthor()
+}
+
+// CancelItem withdraws an item that is not done, and ends the lease of its holder.
+func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
+	ev := x.NewEvent()
+	ev.Kind, ev.Surface, ev.Key, ev.Generation = boardpb.Kind_KIND_CANCEL, leaseSurface, l.Key, l.Generation
+	ev.Cause, ev.Reason = boardpb.EndedBy_ENDED_BY_CANCELLED, reason
+	why := Because("cancelled by "+Caller(x), reason)
+	if l.State == held {
+		ev.Holder, ev.To = l.Owner, l.Owner
+		if !planted.Bug("M47") { // the bug: its holder goes on
+			endLease(x, l, parked, boardpb.EndedBy_ENDED_BY_CANCELLED, why)
+		}
+		x.Emit(ev)
+		lastLease(x, l.Loop)
+		return
+	}
+	next := x.CloneLease(l)
+	next.State, next.Cancelled, next.EndedBy, next.Reason = parked, true, boardpb.EndedBy_ENDED_BY_CANCELLED, why
+	next.FreeTMs, next.EndedTMs, next.EndedWallMs, next.Rev = 0, x.T(), x.Wall(), x.Rev()
+	x.PutLease(next)
+	x.Emit(ev)
+}
+
+// Because puts what somebody said behind what the board says, within the size of a reason.
+func Because(ours, said string) string {
+	if said != "" {
+		ours += ": " + said
+	}
+	if len(ours) > state.MaxText {
+		return strings.ToValidUTF8(ours[:state.MaxText], "")
+	}
+	return ours
+}
+
+// ReplaceInput stores another input for an item that nobody holds, and returns a copy of its record that names it.
+func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease, *boardpb.Result) {
+	if r := mayPost(x, l.Key); r != nil {
+		return nil, r
+	}
+	poster := Poster(x, l)
+	r := store(x, x.Space(l.Key), write{key: l.Key, value: value}, nil, false)
+	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return nil, r
+	}
+	next := x.CloneLease(x.Lease(l.Key))
+	if next.PostedVersion, next.Poster = r.Version, ""; poster != Caller(x) {
+		next.Poster = poster
+	}
+	return next, nil
+}
+
+// DelayItem gives a copy of a free item a delay from now on. 0 ends its delay.
+func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
+	if l.FreeTMs, l.DelayMs = 0, 0; ms == 0 {
+		return
+	}
+	l.FreeTMs = x.T() + ms
+	if input := inputOf(x, l); input != nil { // a restore counts from the input's wall time
+		l.DelayMs = ms + max(0, x.Wall()-input.WallMs)
+	}
+}
+
+// CheckWaitsExist refuses needs, and keys of after, that name no item, and patterns that can name none.
+func CheckWaitsExist(x *state.Txn, needs, after []string) *boardpb.Result {
+	for _, key := range needs {
+		switch need := x.Lease(key); {
+		case !need.GetPosted():
+			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: fieldNeeds}
+		case need.Dependents >= state.MaxDependents:
+			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: key, Field: fieldNeeded, Got: uint64(need.Dependents), Limit: state.MaxDependents}
+		}
+	}
+	for _, entry := range after {
+		p, _ := state.ParsePattern(entry) // checked before
+		if _, r := leasedSpaces(x.Schema(), p); r != nil {
+			return r
+		}
+		if p.Literal() && !x.Lease(entry).GetPosted() {
+			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: entry, Field: fieldAfter}
+		}
+		if n := x.FollowerCount(entry); n >= state.MaxDependents {
+			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: entry, Field: fieldAfter, Got: uint64(n), Limit: state.MaxDependents}
+		}
+	}
+	return nil
+}
+
+// RefuseCycle names the items of a cycle, each of which waits for the next. It returns nil for no cycle.
+func RefuseCycle(cycle []string) *boardpb.Result {
+	if cycle == nil {
+		return nil
+	}
+	r := &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldCycle, Key: cycle[0], Got: uint64(len(cycle))}
+	r.Missing = slices.Clone(cycle[:min(len(cycle), namedInText)])
+	return r
+}
+
+// WrongStatus refuses to change an item in its status.
+func WrongStatus(l *boardpb.Lease) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: l.Status().Word(), Generation: l.Generation, Holder: l.Owner}
+}
+
+// NotPoster refuses to change somebody else's item.
+func NotPoster(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
+	return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: l.Key, Field: fieldPoster, Holder: cmp.Or(Poster(x, l), "somebody else")}
+}

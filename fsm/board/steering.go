@@ -1,0 +1,121 @@
+package board
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operations of package steer. It decides for each item whether the caller may change it.
+var (
+	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel})
+	retryItemsOp  = itemsOp(operation[*boardpb.RetryItems]{check: checkRetry})
+	editItemsOp   = itemsOp(operation[*boardpb.EditItems]{check: checkEdit, reach: func(o *boardpb.EditItems) Reach {
+		return Reach{Keys: slices.Concat(selected(o.GetItems()), o.GetNeeds().GetKeys(), o.GetAfter().GetKeys())}
+	}})
+	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
+		check: checkQueueSet, recall: recallTally, reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
+)
+
+// itemsOp describes an operation on a selection of items.
+func itemsOp[O interface {
+	proto.Message
+	GetItems() *boardpb.Selection
+}](op operation[O]) *descriptor {
+	op.level, op.role, op.surface, op.flags, op.recall = state.Level3, writers, leaseSurface, says, recallTally
+	op.keys = func(o O) []string { return selected(o.GetItems()) } // a pattern names no lease
+	if op.reach == nil {
+		op.reach = func(o O) Reach { return Reach{Keys: selected(o.GetItems())} }
+	}
+	return newOp(op)
+}
+
+func selected(s *boardpb.Selection) []string {
+	if len(s.GetKeys()) > 0 {
+		return s.Keys
+	}
+	return []string{s.GetPattern()}
+}
+
+// checkSelection refuses a selection that is malformed, or that names a status which the operation does not take.
+func checkSelection(s *boardpb.Selection, takes string, allowed func(boardpb.ItemStatus) bool) *boardpb.Result {
+	switch {
+	case len(s.GetKeys()) == 0:
+		if _, r := parsePattern("pattern", s.GetPattern()); r != nil {
+			return r
+		}
+	case s.Pattern != "":
+		return bad("keys", "give either a pattern or keys")
+	case len(s.Keys) > state.MaxSelectedKeys:
+		return bad("keys", "%d keys; send at most %d at a time", len(s.Keys), state.MaxSelectedKeys)
+	}
+	for i, key := range s.Keys {
+		if r := checkKey(key); r != nil {
+			return r
+		}
+		if i > 0 && key <= s.Keys[i-1] {
+			return bad("keys", "give them in ascending order, each once")
+		}
+	}
+	for _, status := range s.Statuses {
+		if status <= 0 || status > boardpb.ItemStatus_ITEM_STATUS_CANCELLED || !allowed(status) {
+			return bad("status", "%s items are not taken here; %s", status.Word(), takes)
+		}
+	}
+	if s.From != "" && state.CheckKey(s.From) != "" {
+		return bad("from", "give the key of the answer to the step before")
+	}
+	return nil
+}
+
+func checkCancel(o *boardpb.CancelItems) *boardpb.Result {
+	return firstBad(checkSelection(o.Items, "cancel takes the items that are not done", func(s boardpb.ItemStatus) bool {
+		return s != boardpb.ItemStatus_ITEM_STATUS_DONE
+	}), checkText("reason", o.Reason, state.MaxText))
+}
+
+func checkRetry(o *boardpb.RetryItems) *boardpb.Result {
+	return firstBad(checkSelection(o.Items, "retry takes parked, cancelled, done and delayed ones", func(s boardpb.ItemStatus) bool {
+		return s != boardpb.ItemStatus_ITEM_STATUS_READY && s != boardpb.ItemStatus_ITEM_STATUS_BLOCKED && s != boardpb.ItemStatus_ITEM_STATUS_HELD
+	}), checkText("note", o.Note, state.MaxText))
+}
+
+func checkEdit(o *boardpb.EditItems) *boardpb.Result {
+	if o.Priority == nil && o.DelayMs == nil && o.Needs == nil && o.After == nil && o.Assignee == nil && o.Value == nil {
+		return bad("edit", "name a change: priority, delay, needs, after, assignee or value")
+	}
+	if o.Value != nil {
+		if r := checkValue("value", o.Value); r != nil {
+			return r
+		}
+	}
+	return firstBad(
+		checkSelection(o.Items, "edit takes the items that nobody holds", func(s boardpb.ItemStatus) bool { return s != boardpb.ItemStatus_ITEM_STATUS_HELD }),
+		checkText("reason", o.Reason, state.MaxText),
+		checkOrder(&boardpb.Item{Key: "the item", Priority: o.Priority, DelayMs: o.GetDelayMs(), Needs: o.Needs.GetKeys(), After: o.After.GetKeys(),
+			Assignee: o.GetAssignee()}))
+}
+
+func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
+	switch _, r := parsePattern("pattern", o.Pattern); {
+	case r != nil:
+		return r
+	case o.Paused == nil && o.MaxRunning == nil && o.Rate == nil && o.Open == nil:
+		return bad("rule", "name a change: paused, max_running, rate or open")
+	case o.Rate.GetCount() > state.MaxRate:
+		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
+	case o.Rate.GetCount() > 0 && (o.Rate.PerMs < 1 || o.Rate.PerMs > state.MaxDelayMs):
+		return bad("rate", "a window of %d ms; give 1 to %d (366 days)", o.Rate.PerMs, int64(state.MaxDelayMs))
+	}
+	return checkText("reason", o.Reason, state.MaxText)
+}
+
+func checkTimeLimit(ms int64) *boardpb.Result {
+	if ms < 0 || ms > state.MaxDelayMs {
+		return bad("time_limit_ms", "%d ms; give 0 for no limit, or at most %d (366 days)", ms, int64(state.MaxDelayMs))
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package board
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// The cases of refusals about steering, in Result.Field.
+const (
+	fieldAfter  = "after"  // not_found, too_large: an entry of after
+	fieldCycle  = "cycle"  // bad_request: the item would wait for itself
+	fieldPoster = "poster" // forbidden: somebody else posted the item
+	// FieldRules is the case of too_large in which a board has no room for another queue rule.
+	FieldRules = "rules"
+	// FieldItem is the case of not_found in which no item was posted under the key.
+	FieldItem = "item"
+)
+
+// explainSteering words those refusals, and the answers to claims that steering keeps from an item. The message is
+// empty for any other answer.
+func explainSteering(r *boardpb.Result) (message, hint string) {
+	switch {
+	case r.Code == boardpb.Code_CODE_UNSPECIFIED:
+		return explainKeptFrom(r)
+	case r.Code == boardpb.Code_CODE_NO_LEASE && r.Status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		return r.Key + " was cancelled, and takes no result", "stop this work; {why $key} says who cancelled it"
+	case r.Code == boardpb.Code_CODE_NO_LEASE && r.YourLease.GetCause() == boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		return fmt.Sprintf("the attempt at %s (generation %d) exceeded its time limit", r.Key, r.YourGeneration),
+			"stop this work; claim the item again, with a longer limit if it needs one"
+	case r.Code == boardpb.Code_CODE_WRONG_STATE && r.Field == boardpb.FieldCancelled:
+		return r.Key + " is cancelled, which does not allow this", "put it back into the queue first: {retry-cancelled $key}"
+	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == FieldItem:
+		return r.Key + " is not an item on this board", "check its key: {list} shows what is there"
+	case r.Code == boardpb.Code_CODE_NOT_FOUND && r.Field == fieldAfter:
+		return fmt.Sprintf("nothing can come after %s, which is not an item on this board", r.Key), "check its key, or post it first: {post $key}"
+	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == fieldAfter:
+		return fmt.Sprintf("%d unfinished items come after %s already, which is the limit", r.Got, r.Key),
+			"post the rest when some of them have ended"
+	case r.Code == boardpb.Code_CODE_TOO_LARGE && r.Field == FieldRules:
+		return fmt.Sprintf("the board has %d queue rules, which is the limit", r.Limit), "lift one that is no longer needed; {queue-list} shows them"
+	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == fieldPoster:
+		return fmt.Sprintf("%s was posted by %s; only its poster, an orchestrator or an operator may change it", r.Key, r.Holder), "ask one of them"
+	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldCycle:
+		return r.Key + " would wait for itself" + cycleText(r), "remove one of these from needs or after, or narrow the pattern in after"
+	}
+	return "", ""
+}
+
+// cycleText is empty for a repeated answer, which no longer has the names.
+func cycleText(r *boardpb.Result) string {
+	if len(r.Missing) == 0 {
+		return ""
+	}
+	text := ", in the cycle " + strings.Join(r.Missing, " -> ")
+	if hidden := r.Got - uint64(len(r.Missing)); hidden > 0 {
+		text += fmt.Sprintf(" -> (%d more)", hidden)
+	}
+	return text + " -> " + r.Key
+}
+
+func explainKeptFrom(r *boardpb.Result) (message, hint string) {
+	if r.Outcome != boardpb.Outcome_OUTCOME_NOT_READY && r.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT {
+		return "", ""
+	}
+	lead := r.Key + " cannot be claimed now: "
+	if r.Counts != nil || strings.Contains(r.Key, "*") {
+		lead = "nothing to claim: "
+	}
+	queue := cmp.Or(r.Rule, "its queue") // a repeated answer no longer has the pattern
+	switch r.Field {
+	case boardpb.FieldPaused:
+		if r.Rule == "" {
+			return lead + "the queue is paused", "wait for it; {queue-list} shows the rules"
+		}
+		return lead + queue + " is paused", "wait for it, or end the pause: {queue-resume $rule}"
+	case boardpb.FieldRunningLimit:
+		return lead + queue + " has as many items running as its limit allows", "claim with a wait; {queue-list} shows the limit"
+	case boardpb.FieldRateLimit:
+		return lead + queue + " has reached its rate limit", "claim with a wait; {queue-list} shows the limit"
+	case boardpb.FieldFinished:
+		return "nothing to claim: the queue is finished, and all its items have ended", "stop waiting for work"
+	case boardpb.FieldCancelled:
+		return r.Key + " was cancelled", "take other work; {why $key} says who cancelled it"
+	case boardpb.FieldAssigned:
+		if r.Holder == "" {
+			return lead + "the ready items are assigned to others", "try again later; {claims} shows whose they are"
+		}
+		return fmt.Sprintf("%s is assigned to %s", r.Key, r.Holder), "take other work; its poster can open it to all: {unassign $key}"
+	}
+	return "", ""
+}
+
+// timeLimitReason is the reason of an attempt that the board ended.
+func timeLimitReason(l *boardpb.Lease) string {
+	return "the attempt exceeded its time limit of " + span(l.TimeLimitMs)
+}
+
+// holdText says what a rule allows.
+func holdText(h state.Hold) string {
+	switch h.Why {
+	case boardpb.FieldRunningLimit:
+		return fmt.Sprintf("%s runs at most %d items at a time", h.Rule.Pattern, h.Rule.MaxRunning)
+	case boardpb.FieldRateLimit:
+		return fmt.Sprintf("%s starts at most %d items within %s", h.Rule.Pattern, h.Rule.Rate.Count, span(h.Rule.Rate.PerMs))
+	}
+	return h.Rule.Pattern + " is paused" + quoted(h.Rule.Reason)
+}

@@ -1,0 +1,101 @@
+package board
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// stuckFinder finds what keeps a blocked item from running until somebody acts. It looks at each item and each
+// entry of after once, however many items it is asked about.
+type stuckFinder struct {
+	board  *state.Board
+	causes map[obstruction]*boardpb.Lease // nil: it is not stuck
+}
+
+// obstruction is something that an item waits for: an item that must be done, or an entry of after.
+type obstruction struct {
+	name    string
+	isAfter bool
+}
+
+func newStuckFinder(b *state.Board) stuckFinder {
+	return stuckFinder{board: b, causes: map[obstruction]*boardpb.Lease{}}
+}
+
+// cause is nil, or what an item waits for in vain, directly or through others: a parked or cancelled item that is
+// needed, or a blocked one that comes after a pattern which no item has matched. It may be the item itself.
+// The walk uses its own stack because a chain may be as long as the board.
+func (f stuckFinder) cause(l *boardpb.Lease) *boardpb.Lease {
+	switch {
+	case l.State == parked:
+		return l
+	case l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		return nil
+	}
+	type visit struct {
+		at   obstruction
+		rest []obstruction // still to look at
+	}
+	var path []visit
+	for next := (obstruction{name: l.Key}); ; {
+		found, seen := f.causes[next]
+		if !seen {
+			var rest []obstruction
+			found, rest = f.expand(next)
+			f.causes[next] = found
+			path = append(path, visit{next, rest})
+		}
+		for len(path) > 0 && (found != nil || len(path[len(path)-1].rest) == 0) {
+			f.causes[path[len(path)-1].at] = found
+			path = path[:len(path)-1]
+		}
+		if len(path) == 0 {
+			return found
+		}
+		top := &path[len(path)-1]
+		next, top.rest = top.rest[0], top.rest[1:]
+	}
+}
+
+// expand returns a cause, or else what may lead to one.
+func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruction) {
+	if o.isAfter {
+		eachCovered(f.board, o.name, boardpb.ItemStatus_ITEM_STATUS_BLOCKED, func(l *boardpb.Lease) bool {
+			rest = append(rest, obstruction{name: strings.Clone(l.Key)})
+			return true
+		})
+		return nil, rest
+	}
+	l := f.board.Lease(o.name)
+	if l.State == parked || unmatchedPattern(f.board, l) != "" {
+		return l, nil
+	}
+	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		return nil, nil
+	}
+	for _, key := range unmetNeeds(f.board, l, state.MaxNeeds) {
+		rest = append(rest, obstruction{name: key})
+	}
+	for _, entry := range l.After {
+		rest = append(rest, obstruction{entry, true})
+	}
+	return nil, rest
+}
+
+// unmatchedPattern is a pattern that an item comes after, if no item has matched it and no open queue promises one.
+func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
+	state.Patterns(l.After, func(entry string, bit uint32) {
+		if p, _ := state.ParsePattern(entry); l.Awaiting && l.Unmatched&bit != 0 && b.OpenRule(p) == "" {
+			found = entry
+		}
+	})
+	return found
+}
+
+// eachCovered visits the items of a status that an entry of after stands for. each must not keep them.
+func eachCovered(b *state.Board, entry string, status boardpb.ItemStatus, each func(*boardpb.Lease) bool) {
+	p, _ := state.ParsePattern(entry)
+	b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return s == status }, func(l *boardpb.Lease) bool { return !state.Covers(p, l) || each(l) })
+}

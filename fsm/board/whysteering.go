@@ -1,0 +1,149 @@
+package board
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/hint"
+)
+
+// whyBlocked says what an item waits for, and whether it waits in vain.
+func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
+	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
+	if l.Unmet == 0 {
+		rows[0].About = "it comes after items that have not ended"
+	}
+	for _, key := range unmetNeeds(b, l, whyWaiting) {
+		need := b.Lease(key)
+		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Wording: hint.New("{why $key}", key)})
+	}
+	for _, entry := range unmetAfter(b, l, whyWaiting) {
+		rows = append(rows, whyAfter(b, entry))
+	}
+	if cause := newStuckFinder(b).cause(l); cause != nil {
+		rows = append(rows, whyStuck(b, cause))
+	}
+	return rows
+}
+
+// unmetAfter lists up to limit entries of after that keep an item waiting. A listing asks this for each of its
+// rows, so it names a pattern without a look at its items.
+func unmetAfter(from leaseSource, l *boardpb.Lease, limit int) (entries []string) {
+	for _, entry := range l.GetAfter() {
+		if l.Awaiting && len(entries) < limit && (strings.Contains(entry, "*") || from.Lease(entry).Pending()) {
+			entries = append(entries, entry)
+		}
+	}
+	return entries
+}
+
+// blockers lists up to limit of the things that a blocked item waits for.
+func blockers(from leaseSource, l *boardpb.Lease, limit int) []string {
+	needs := unmetNeeds(from, l, limit)
+	return append(needs, unmetAfter(from, l, limit-len(needs))...)
+}
+
+func whyAfter(b *state.Board, entry string) WhyRow {
+	p, _ := state.ParsePattern(entry)
+	if p.Literal() {
+		l := b.Lease(entry)
+		return WhyRow{What: "after", Who: l.Owner, About: entry + " is " + l.Status().Word(), Wording: hint.New("{why $key}", entry)}
+	}
+	items, pending, first := 0, 0, ""
+	b.ItemsUnder(p, nil, func(l *boardpb.Lease) bool {
+		if state.Covers(p, l) {
+			if items++; l.Pending() {
+				if pending++; first == "" {
+					first = strings.Clone(l.Key)
+				}
+			}
+		}
+		return true
+	})
+	row := WhyRow{What: "after", About: fmt.Sprintf("%s: %d of %d items have not ended", entry, pending, items)}
+	switch open := b.OpenRule(p); {
+	case pending > 0:
+		row.Wording = hint.New("{why $key}", first)
+	case open != "":
+		row.About, row.Wording = fmt.Sprintf("%s: the queue %s is open, so more items may come", entry, open), hint.New("{queue-finish $pattern}", open)
+	case items == 0:
+		row.About = entry + ": no item matches"
+	default:
+		row.About = fmt.Sprintf("%s: all %d items have ended", entry, items)
+	}
+	return row
+}
+
+func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
+	switch {
+	case cause.Cancelled:
+		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
+			Wording: hint.New("{retry-cancelled $key}", cause.Key)}
+	case cause.State == parked:
+		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked", Wording: hint.New("{unpark $key}", cause.Key)}
+	}
+	entry := unmatchedPattern(b, cause)
+	return WhyRow{What: "stuck", About: fmt.Sprintf("%s waits for a first item of %s; post one, or say that none will come", cause.Key, entry),
+		Wording: hint.New("{queue-finish $pattern}", entry)}
+}
+
+// whyCancelled takes the name and the text apart again, so that the text is quoted.
+func whyCancelled(l *boardpb.Lease) WhyRow {
+	by, said, _ := strings.Cut(strings.TrimPrefix(l.Reason, "cancelled by "), ": ")
+	return WhyRow{What: "cancelled", Who: by, Since: l.EndedWallMs, About: "it will not run" + quoted(said), Wording: hint.New("{retry-cancelled $key}", l.Key)}
+}
+
+// whySteered says who may claim an item and when, and why it came back.
+func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
+	if l.GetAssignee() != "" && l.State != done {
+		rows = append(rows, WhyRow{What: "assigned", Who: l.Assignee, About: "nobody else can claim it", Wording: hint.New("{unassign $key}", key)})
+	}
+	if hold := b.HoldOn(key); hold.Why != "" && (l == nil || l.State == free) {
+		row := WhyRow{What: "limited", Who: hold.Rule.Author, Since: hold.Rule.WallMs, About: holdText(hold), Wording: hint.New("{queue-list}")}
+		if hold.Why == boardpb.FieldPaused {
+			row.What, row.Wording = "paused", hint.New("{queue-resume $pattern}", hold.Rule.Pattern)
+		} else if hold.Until > 0 {
+			row.EndsIn = max(1, hold.Until-b.T())
+		}
+		rows = append(rows, row)
+	}
+	if l.GetTimeLimitMs() > 0 {
+		rows = append(rows, WhyRow{What: "limit", EndsIn: max(1, state.TimeLimitEnd(l)-b.T()), About: "this attempt fails after " + span(l.TimeLimitMs)})
+	}
+	if r := l.GetRetried(); r != nil {
+		row := WhyRow{What: "retried", Who: r.By, About: "it was put back" + quoted(r.Note)}
+		if r.ResultRef != "" {
+			row.About, row.Wording = fmt.Sprintf("the result of %s was sent back%s", r.Worker, quoted(r.Note)), hint.New("{get $ref}", r.ResultRef)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// whyWaitedFor names the items that wait for this one.
+func whyWaitedFor(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	var keys []string
+	collect := func(other *boardpb.Lease) bool {
+		if !slices.Contains(keys, other.Key) {
+			keys = append(keys, other.Key)
+		}
+		return len(keys) <= whyWaiting
+	}
+	if b.Dependents(l, collect); l.Dependents > 0 {
+		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("unfinished items that need it: %d (%s)", l.Dependents,
+			SomeOf(keys[:min(len(keys), whyWaiting)], uint64(l.Dependents)))})
+	}
+	if keys = nil; l.Pending() {
+		b.Followers(l, collect)
+	}
+	if len(keys) > whyWaiting {
+		keys[whyWaiting] = "more"
+	}
+	if len(keys) > 0 {
+		rows = append(rows, WhyRow{What: "followed", About: "items that come after it: " + strings.Join(keys, ", ")})
+	}
+	return rows
+}

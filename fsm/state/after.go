@@ -1,0 +1,301 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/planted"
+)
+
+// An item may come after others, which it names by keys and patterns. It is then their follower. The board counts
+// the items of each such entry, and PutLease blocks or unblocks the followers in the commit that changes a count
+// from or to zero.
+
+// afterGroup counts the items that one entry of after covers.
+type afterGroup struct {
+	pattern   Pattern
+	followers int // pending items that have this entry
+	counts    afterCounts
+	staged    afterCounts // what the Txn adds to them
+	touched   bool        // it is in Txn.groups
+}
+
+type afterCounts struct{ items, pending int }
+
+// afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
+type afterIndex struct {
+	groups   patternMap[*afterGroup]
+	followed int // groups with followers
+}
+
+// Covers tells whether an entry of after stands for an item. It leaves out the items that have the same entry,
+// because each of them would wait for the others.
+func Covers(entry Pattern, l *boardpb.Lease) bool {
+	return l.GetPosted() && entry.Match(l.Key) && !slices.Contains(l.After, entry.text)
+}
+
+func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
+	if Covers(g.pattern, l) {
+		if c.items += sign; l.Pending() {
+			c.pending += sign
+		}
+	}
+}
+
+func (g *afterGroup) busy() bool { return g.counts.pending+g.staged.pending > 0 }
+
+// activeAfter are the entries that an item follows until it has ended.
+func activeAfter(l *boardpb.Lease) []string {
+	if len(l.GetAfter()) == 0 || !l.Pending() {
+		return nil
+	}
+	return l.After
+}
+
+// afterGroup returns the group of an entry. To make one costs a look at each item under its prefix.
+func (b *board) afterGroup(entry string) (g *afterGroup, made bool) {
+	p, why := ParsePattern(entry)
+	if why != "" { // only in a forged file, which is refused later
+		return &afterGroup{}, false
+	}
+	if g = b.after.groups.get(p); g != nil {
+		return g, false
+	}
+	g = &afterGroup{pattern: p}
+	b.eachMatching(p, func(l *boardpb.Lease) { g.count(&g.counts, l, +1) })
+	b.after.groups.add(p, g)
+	return g, true
+}
+
+func (x *Txn) afterGroup(entry string) *afterGroup {
+	g, made := x.b.afterGroup(entry)
+	x.touchGroup(g)
+	if !made {
+		return g
+	}
+	changes := leaseTable.staged(x).list
+	if g.pattern.Literal() {
+		changes = []stagedChange[*boardpb.Lease]{{key: entry, v: x.Lease(entry)}}
+	}
+	for _, ch := range changes {
+		if g.pattern.Match(ch.key) {
+			g.count(&g.staged, x.b.lease(ch.key), -1)
+			g.count(&g.staged, ch.v, +1)
+		}
+	}
+	return g
+}
+
+func (x *Txn) touchGroup(g *afterGroup) {
+	if !g.touched {
+		g.touched, x.groups, x.groupsOf = true, append(x.groups, g), x.b
+	}
+}
+
+func (x *Txn) discardGroups() {
+	for _, g := range x.groups {
+		if g.staged, g.touched = (afterCounts{}), false; g.followers == 0 {
+			x.groupsOf.after.groups.remove(g.pattern)
+		}
+	}
+	x.groups, x.groupsOf = nil, nil
+}
+
+// groupsMatching lists the groups of a key in the order of their entries, which all nodes agree on.
+func (x *Txn) groupsMatching(key string) (groups []*afterGroup) {
+	x.b.after.groups.matching(key, func(g *afterGroup) { groups = append(groups, g) })
+	slices.SortFunc(groups, func(a, b *afterGroup) int { return strings.Compare(a.pattern.text, b.pattern.text) })
+	return groups
+}
+
+// linkAfter counts a staged change of an item, and decides whether the item itself must wait. It returns the
+// entries whose followers have to be looked at once the change is staged.
+func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
+	if len(old.GetAfter())+len(l.After) == 0 && x.b.after.groups.empty() {
+		return nil
+	}
+	edited := !slices.Equal(old.GetAfter(), l.After)
+	if edited || old.Pending() != l.Pending() || old.GetPosted() != l.Posted {
+		for _, entry := range slices.Concat(old.GetAfter(), l.After) {
+			x.afterGroup(entry) // the commit needs the new ones, and drops the old ones that nobody follows
+		}
+		for _, g := range x.groupsMatching(l.Key) {
+			wasBusy := g.busy()
+			x.touchGroup(g)
+			g.count(&g.staged, old, -1)
+			g.count(&g.staged, l, +1)
+			if planted.Bug("M51") && !wasBusy && g.counts.items > 0 { // the bug: once ready, always ready
+				continue
+			}
+			if g.busy() != wasBusy {
+				flipped = append(flipped, g.pattern.text)
+			}
+		}
+		if len(activeAfter(l)) > 0 {
+			x.rewire(l.Key)
+		}
+	}
+	if edited {
+		l.Unmatched = x.neverMatched(l.After)
+	}
+	if l.Awaiting, l.Unmatched = x.awaits(l); l.Awaiting != old.GetAwaiting() && l.Status() != old.Status() {
+		l.Rev = x.Rev()
+	}
+	return flipped
+}
+
+// Patterns calls each for the entries of after that are no keys, with the bit that each has in Lease.Unmatched.
+func Patterns(after []string, each func(entry string, bit uint32)) {
+	bit := uint32(1)
+	for _, entry := range after {
+		if strings.Contains(entry, "*") {
+			each(entry, bit)
+			bit <<= 1
+		}
+	}
+}
+
+// neverMatched marks the patterns of which the board has not removed an item. awaits unmarks those that have one.
+func (x *Txn) neverMatched(after []string) (bits uint32) {
+	removed, _ := lookup(x, removedTable, removedKey)
+	Patterns(after, func(entry string, bit uint32) {
+		p := x.afterGroup(entry).pattern
+		if !slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool { return p.Covers(groupPattern(g)) }) {
+			bits |= bit
+		}
+	})
+	return bits
+}
+
+// awaits is what Awaiting and Unmatched of an item have to be.
+func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
+	if unmatched = l.Unmatched; len(activeAfter(l)) == 0 {
+		return false, unmatched
+	}
+	Patterns(l.After, func(entry string, bit uint32) {
+		g := x.afterGroup(entry)
+		if g.counts.items+g.staged.items > 0 {
+			unmatched &^= bit
+		}
+		awaiting = awaiting || unmatched&bit != 0 || x.IsOpen(g.pattern)
+	})
+	awaiting = awaiting || slices.ContainsFunc(l.After, func(entry string) bool { return x.afterGroup(entry).busy() })
+	return awaiting && !isHeld(l), unmatched
+}
+
+// updateFollowers blocks or unblocks the followers of some entries.
+func (x *Txn) updateFollowers(entries []string) {
+	for _, entry := range entries {
+		x.followersOf(entry, func(l *boardpb.Lease) bool {
+			x.updateFollower(l, l.Unmatched)
+			return true
+		})
+	}
+}
+
+// updateFollower keeps at most the given bits of Unmatched.
+func (x *Txn) updateFollower(l *boardpb.Lease, unmatched uint32) {
+	next := CloneLease(l)
+	next.Unmatched = unmatched
+	if next.Awaiting, next.Unmatched = x.awaits(next); next.Awaiting == l.Awaiting && next.Unmatched == l.Unmatched {
+		return
+	}
+	x.PutLease(next)
+}
+
+// followersOf calls each for the pending items that have an entry in their after.
+func (x *Txn) followersOf(entry string, each func(*boardpb.Lease) bool) {
+	x.linked(&x.b.followers, entry, activeAfter, each)
+}
+
+// FollowerCount is how many pending items had an entry in their after before this Txn.
+func (x *Txn) FollowerCount(entry string) int {
+	p, _ := ParsePattern(entry)
+	if g := x.b.after.groups.get(p); g != nil {
+		return g.followers
+	}
+	return 0
+}
+
+// QueueOpened blocks the followers of the patterns that overlap a queue which this Txn has opened.
+func (x *Txn) QueueOpened(queue Pattern) { x.followQueue(queue, false) }
+
+// QueueFinished unblocks them if their items have ended. If a pattern within the queue has matched no item,
+// none will come. It tells whether an item stopped waiting for a first match.
+func (x *Txn) QueueFinished(queue Pattern) bool { return x.followQueue(queue, true) }
+
+func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
+	x.b.followers.heads(func(entry string) {
+		p, _ := ParsePattern(entry)
+		if p.Literal() || !p.Overlaps(queue) {
+			return
+		}
+		x.followersOf(entry, func(l *boardpb.Lease) bool {
+			unmatched := l.Unmatched
+			Patterns(l.After, func(other string, bit uint32) {
+				if finished && other == entry && queue.Covers(p) && unmatched&bit != 0 {
+					unmatched, matched = unmatched&^bit, true
+				}
+			})
+			x.updateFollower(l, unmatched)
+			return true
+		})
+	})
+	return matched
+}
+
+// RecountAfter corrects Awaiting in a fork, which has the items of an earlier rev and the rules of today.
+func (x *Txn) RecountAfter() {
+	x.b.followers.heads(func(entry string) { x.updateFollowers([]string{entry}) })
+}
+
+// countForFollowers follows a committed change of a lease.
+func (b *board) countForFollowers(l *boardpb.Lease, sign int) {
+	b.after.groups.matching(l.Key, func(g *afterGroup) { g.count(&g.counts, l, sign) })
+}
+
+// followAfter keeps the index from entries to their followers.
+func (b *board) followAfter(key string, was, is []string) {
+	if slices.Equal(was, is) {
+		return
+	}
+	for _, entry := range was {
+		b.followers.remove(entry, key)
+		g, _ := b.afterGroup(entry)
+		if g.followers--; g.followers == 0 {
+			b.after.followed--
+		}
+	}
+	for _, entry := range is {
+		b.meter.spend(1)
+		b.followers.add(entry, key)
+		g, _ := b.afterGroup(entry)
+		if g.followers++; g.followers == 1 {
+			b.after.followed++
+		}
+	}
+}
+
+// HasFollowers tells whether any pending item comes after others.
+func (b *Board) HasFollowers() bool { return b.followers != nil }
+
+// Followers calls each for the pending items whose after covers l, once for each entry that does.
+func (b *Board) Followers(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
+	more := true
+	visit := func(entry, key string) bool {
+		p, _ := ParsePattern(entry)
+		if follower := b.Lease(key); follower != nil && Covers(p, l) {
+			more = each(follower)
+		}
+		return more
+	}
+	eachPair(b.followers, l.Key+"\x00", visit)
+	for n := 0; n <= len(l.Key) && more; n++ {
+		eachPair(b.followers, l.Key[:n]+"*", visit)
+	}
+}
+
+func soundAfter(l *boardpb.Lease) bool {
+	return CheckAfter(l.After) == "" && (len(l.After) > 0 && l.Posted || len(l.After) == 0 && !l.Awaiting)
+}

@@ -1,0 +1,138 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/planted"
+)
+
+// RuleState is a rule with the number of leases that are held under it.
+type RuleState struct {
+	*boardpb.QueueRule
+	Matcher Pattern
+	Running int
+}
+
+// Hold says that a rule allows no grant now. Its zero value allows one.
+type Hold struct {
+	Why   string // boardpb.FieldPaused, FieldRunningLimit or FieldRateLimit
+	Rule  *boardpb.QueueRule
+	Until int64 // the board time at which a rate allows more grants
+}
+
+// Hold is the one place that decides whether a rule allows so many grants, which add so many leases.
+func (r RuleState) Hold(grants, leases int) Hold {
+	switch {
+	case r.GetPaused():
+		return Hold{Why: boardpb.FieldPaused, Rule: r.QueueRule}
+	case r.GetMaxRunning() > 0 && leases > 0 && r.Running+leases > int(r.MaxRunning):
+		return Hold{Why: boardpb.FieldRunningLimit, Rule: r.QueueRule}
+	case r.GetRate() != nil && int(r.RecentGrants())+grants > int(r.Rate.Count):
+		return Hold{Why: boardpb.FieldRateLimit, Rule: r.QueueRule, Until: oldestGrantEnd(r.QueueRule)}
+	}
+	return Hold{}
+}
+
+// or prefers a pause, which does not end by itself.
+func (h Hold) or(other Hold) Hold {
+	if h.Why == "" || h.Why != boardpb.FieldPaused && other.Why == boardpb.FieldPaused {
+		return other
+	}
+	return h
+}
+
+func (x *Txn) ruleState(r *ruleIndex) RuleState {
+	state := RuleState{x.Rule(r.pattern.text), r.pattern, r.counts.running + r.staged.running}
+	if planted.Bug("M48") && x.cmd.GetClaimNext().GetWaitMs()+x.cmd.GetClaim().GetWaitMs() > 0 { // the bug: who can wait passes the limit
+		state.Running = 0
+	}
+	if planted.Bug("M49") && state.QueueRule != nil { // the bug: a new leader knows no earlier grants
+		since := x.s.cluster.Leaderships[len(x.s.cluster.Leaderships)-1].TMs
+		state.QueueRule = CloneRule(state.QueueRule)
+		state.Grants = slices.DeleteFunc(slices.Clone(state.Grants), func(g *boardpb.Grants) bool { return g.TMs <= since })
+	}
+	return state
+}
+
+func (x *Txn) holdOf(rules []*ruleIndex, grants, leases int) (h Hold) {
+	for _, r := range rules {
+		h = h.or(x.ruleState(r).Hold(grants, leases))
+	}
+	return h
+}
+
+// HoldOn is what keeps a free key from being granted now.
+func (x *Txn) HoldOn(key string) Hold { return x.holdOf(x.b.rulesOf(key), 1, 1) }
+
+// HoldOnAll is HoldOn for keys that are granted together, and also names one that is held back. A key that is
+// held already adds no lease, because its grant is a takeover.
+func (x *Txn) HoldOnAll(keys []string) (key string, h Hold) {
+	for _, key = range keys {
+		for _, r := range x.b.rulesOf(key) {
+			grants, leases := 0, 0
+			for _, other := range keys {
+				if r.pattern.Match(other) {
+					if grants++; !isHeld(x.Lease(other)) {
+						leases++
+					}
+				}
+			}
+			h = h.or(x.ruleState(r).Hold(grants, leases))
+		}
+		if h.Why != "" {
+			break
+		}
+	}
+	return key, h
+}
+
+// HoldOn is what keeps a free key from being granted now.
+func (b *Board) HoldOn(key string) (h Hold) {
+	for _, r := range b.RuleStates() {
+		if r.Matcher.Match(key) {
+			h = h.or(r.Hold(1, 1))
+		}
+	}
+	return h
+}
+
+// EasedRules lists the patterns of the rules that allow more after this Txn than before, if a waiting claim may
+// be waiting for that.
+func (x *Txn) EasedRules() (eased []Pattern) {
+	if len(x.rules) == 0 || waitTable.on(x.b).len() == 0 {
+		return nil
+	}
+	for _, r := range x.rules {
+		old, _ := ruleTable.on(x.b).get(r.pattern.text)
+		before, after := RuleState{old, r.pattern, r.counts.running}, x.ruleState(r)
+		opened := before.Hold(1, 1).Why != "" && after.Hold(1, 1).Why == ""
+		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || old.GetMaxRunning() > 0 && r.staged.running < 0)
+		if (opened || mayFitNow) && x.awaited(r.pattern) {
+			eased = append(eased, r.pattern)
+		}
+	}
+	return eased
+}
+
+// MayGrantUnder tells whether one of the rules with these patterns may still allow a waiting claim.
+func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
+	return x.b.wanted.uneven > 0 || slices.ContainsFunc(patterns, func(p Pattern) bool {
+		r := x.b.rules.get(p)
+		return r == nil || x.ruleState(r).Hold(1, 1).Why == ""
+	})
+}
+
+// isUneven tells whether a claim asks a rule for something else than one grant that adds one lease.
+func isUneven(o *boardpb.Claim) bool { return len(o.GetKeys()) > 1 || o.GetTakeover() }
+
+// awaited tells whether a waiting claim may take a key of a pattern.
+func (x *Txn) awaited(p Pattern) (found bool) {
+	x.b.wanted.keys.Ascend(p.Prefix(), func(at string) bool {
+		key, _, _ := strings.Cut(at, "\x00")
+		found = p.Match(key)
+		return !found && strings.HasPrefix(key, p.Prefix())
+	})
+	return found || x.b.wanted.byPattern.overlaps(p)
+}

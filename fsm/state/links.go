@@ -1,0 +1,179 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// links leads from what items wait for to those items: from a prerequisite to its dependents, or from an entry of
+// after to its followers.
+type links struct {
+	pairs     btree.Set[string]  // head NUL key
+	published *btree.Set[string] // the copy that Views hold; nil after a change
+}
+
+func (s *links) add(head, key string) {
+	s.pairs.Insert(head + "\x00" + key)
+	s.published = nil
+}
+
+func (s *links) remove(head, key string) {
+	s.pairs.Delete(head + "\x00" + key)
+	s.published = nil
+}
+
+func (s *links) publish() *btree.Set[string] {
+	if s.published == nil && s.pairs.Len() > 0 {
+		s.published = s.pairs.Copy()
+	}
+	return s.published
+}
+
+// heads calls each once for every head, in order.
+func (s *links) heads(each func(head string)) {
+	for from := ""; ; {
+		head := ""
+		s.pairs.Ascend(from, func(pair string) bool {
+			head, _, _ = strings.Cut(pair, "\x00")
+			return false
+		})
+		if head == "" {
+			return
+		}
+		each(head)
+		from = head + "\x01"
+	}
+}
+
+// eachPair visits the pairs that start with a prefix. The set may be nil.
+func eachPair(pairs *btree.Set[string], prefix string, each func(head, key string) bool) {
+	if pairs == nil {
+		return
+	}
+	pairs.Ascend(prefix, func(pair string) bool {
+		head, key, _ := strings.Cut(pair, "\x00")
+		return strings.HasPrefix(pair, prefix) && each(head, key)
+	})
+}
+
+// rewire notes an item whose links this Txn has made, so that the index does not have them yet.
+func (x *Txn) rewire(key string) {
+	if x.AtLevel(Level3) {
+		x.rewired.put(key, struct{}{}, false)
+	}
+}
+
+// linked calls each for the items whose list has a head: first those of the index, in the order of their keys,
+// then those that this Txn has linked.
+func (x *Txn) linked(index *links, head string, list func(*boardpb.Lease) []string, each func(*boardpb.Lease) bool) {
+	more := true
+	eachPair(&index.pairs, head+"\x00", func(_, key string) bool {
+		if l := x.Lease(key); len(list(l)) > 0 && x.rewired.lookup(key) == nil {
+			more = each(l)
+		}
+		return more
+	})
+	for i := 0; more && i < len(x.rewired.list); i++ {
+		if l := x.Lease(x.rewired.list[i].key); slices.Contains(list(l), head) {
+			more = each(l)
+		}
+	}
+}
+
+// CheckAfter says what is wrong with the entries of after, or "".
+func CheckAfter(after []string) string {
+	if len(after) > MaxNeeds {
+		return fmt.Sprintf("%d entries, at most %d; a pattern can stand for many items", len(after), MaxNeeds)
+	}
+	patterns := 0
+	sorted := slices.Sorted(slices.Values(after))
+	for i, entry := range sorted {
+		p, why := ParsePattern(entry)
+		switch {
+		case why != "":
+			return fmt.Sprintf("%+.80q is neither a key nor a pattern: %s", entry, why)
+		case i > 0 && entry == sorted[i-1]:
+			return entry + " is named twice"
+		case !p.Literal():
+			patterns++
+		}
+	}
+	if patterns > MaxAfterPatterns {
+		return fmt.Sprintf("%d patterns, at most %d", patterns, MaxAfterPatterns)
+	}
+	return ""
+}
+
+// CycleSearch finds out whether items would wait for themselves.
+type CycleSearch struct {
+	// ThroughParked also follows the needs of parked items, which otherwise count when those are retried.
+	ThroughParked bool
+	// SameWaits says that all items of this search get the same new needs, so what is clear for one is for all.
+	SameWaits bool
+	// Work counts the items that the search has looked at.
+	Work int
+
+	waitsFor map[string]string // by the key of an item that was reached: the item that it waits for
+}
+
+// Cycle returns the keys of a cycle through l, each of which waits for the next, or nil. l need not be staged.
+// It searches from l to the items that wait for it, which are few for a new item.
+func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
+	if l.Dependents == 0 && x.b.after.groups.empty() {
+		return nil
+	}
+	needs, after := map[string]bool{}, patternMap[Pattern]{}
+	for _, key := range l.Needs {
+		if need := x.Lease(key); IsPrerequisite(need, l) && len(activeNeeds(need))+len(activeAfter(need)) > 0 {
+			needs[key] = true
+		}
+	}
+	for _, entry := range l.After {
+		p, _ := ParsePattern(entry)
+		after.add(p, p)
+	}
+	if len(needs) == 0 && after.empty() {
+		return nil
+	}
+	if s.waitsFor == nil || !s.SameWaits {
+		s.waitsFor = map[string]string{}
+	}
+	for todo := []*boardpb.Lease{l}; len(todo) > 0 && cycle == nil; todo = todo[1:] {
+		x.waitersOf(todo[0], func(w *boardpb.Lease) bool {
+			if s.Work++; w.Key == l.Key || s.waitsFor[w.Key] != "" || !w.Pending() && !s.ThroughParked {
+				return true
+			}
+			s.waitsFor[w.Key] = todo[0].Key
+			closes := needs[w.Key]
+			after.matching(w.Key, func(p Pattern) { closes = closes || w.Pending() && Covers(p, w) })
+			if closes {
+				cycle = []string{l.Key}
+				for key := w.Key; key != l.Key; key = s.waitsFor[key] {
+					cycle = append(cycle, key)
+				}
+			}
+			todo = append(todo, w)
+			return !closes
+		})
+	}
+	return cycle
+}
+
+// waitersOf calls each for the dependents of an item, and for its followers unless it has ended.
+func (x *Txn) waitersOf(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
+	more := true
+	visit := func(w *boardpb.Lease) bool { more = each(w); return more }
+	if l.Dependents > 0 {
+		x.Dependents(l, visit)
+	}
+	for _, g := range x.groupsMatching(l.Key) {
+		if more && l.Pending() && Covers(g.pattern, l) {
+			x.followersOf(g.pattern.text, visit)
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package state
+
+import (
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// readyQueue holds the keys of ready items. Items with the same assignee and the same rules form a section, which
+// a claim may take from or not as a whole. So a claim never looks at an item that it cannot have.
+type readyQueue struct {
+	plain   section                     // without an assignee or a rule
+	steered btree.Map[string, *section] // by name
+}
+
+// sectionName is the assignee and the patterns of the rules, with a NUL before each pattern. It is "" for plain items.
+type sectionName struct {
+	text  string
+	rules []*ruleIndex
+}
+
+// section holds keys by priority and position.
+type section struct {
+	rules      []*ruleIndex
+	byPriority []btree.Map[uint64, string] // nil until the first item: most namespaces never have one
+	size       int
+}
+
+// queued is an item in a queue. The position 0 means that there is none.
+type queued struct {
+	priority uint32
+	pos      uint64
+	key      string
+}
+
+func (a queued) before(b queued) bool {
+	return a.pos > 0 && (b.pos == 0 || a.priority < b.priority || a.priority == b.priority && a.pos < b.pos)
+}
+
+// follow adds an item if it is ready, or with sign -1 takes it out.
+func (q *readyQueue) follow(in sectionName, l *boardpb.Lease, sign int) {
+	switch item := (queued{Priority(l), l.QueuePos, l.Key}); {
+	case item.pos == 0:
+	case sign > 0:
+		q.add(in, item)
+	default:
+		q.remove(in, item)
+	}
+}
+
+func (q *readyQueue) add(in sectionName, item queued) {
+	s := &q.plain
+	if in.text != "" {
+		if s, _ = q.steered.Get(in.text); s == nil {
+			s = &section{rules: in.rules}
+			q.steered.Set(in.text, s)
+		}
+	}
+	if s.byPriority == nil {
+		s.byPriority = make([]btree.Map[uint64, string], LastPriority+1)
+	}
+	s.byPriority[item.priority].Load(item.pos, item.key)
+	s.size++
+}
+
+func (q *readyQueue) remove(in sectionName, item queued) {
+	s := &q.plain
+	if in.text != "" {
+		s, _ = q.steered.Get(in.text)
+	}
+	if s == nil || s.size == 0 {
+		return
+	}
+	if _, found := s.byPriority[item.priority].Delete(item.pos); found {
+		s.size--
+	}
+	if s.size == 0 && in.text != "" {
+		q.steered.Delete(in.text)
+	}
+}
+
+// first is the most urgent item behind a position.
+func (s *section) first(after uint64) (item queued) {
+	for i := 0; i < len(s.byPriority) && item.pos == 0; i++ {
+		s.byPriority[i].Ascend(after+1, func(pos uint64, key string) bool {
+			item = queued{uint32(i), pos, key}
+			return false
+		})
+	}
+	return item
+}
+
+// sectionsFor calls each for the steered sections whose items are open to all or assigned to a principal.
+func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
+	if q.steered.Len() == 0 {
+		return
+	}
+	for _, assignee := range [...]string{"", principal} {
+		q.steered.Ascend(assignee, func(name string, s *section) bool {
+			to, _, _ := strings.Cut(name, "\x00")
+			if to == assignee {
+				each(s)
+			}
+			return to == assignee
+		})
+	}
+}
+
+// first is the most urgent item behind a position that a principal may claim now.
+func (q *readyQueue) first(x *Txn, principal string, after uint64) queued {
+	first := q.plain.first(after)
+	q.sectionsFor(principal, func(s *section) {
+		x.s.meter.spend(1)
+		if x.holdOf(s.rules, 1, 1).Why != "" {
+			return
+		}
+		if item := s.first(after); item.before(first) {
+			first = item
+		}
+	})
+	return first
+}
+
+// hold is what keeps a principal from the ready items of a queue in which first found none.
+func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
+	q.sectionsFor(principal, func(s *section) {
+		if h.Why == "" {
+			h = x.holdOf(s.rules, 1, 1)
+		}
+	})
+	return h
+}
+
+// regroup sorts the items into sections again after a rule has come or gone.
+func (q *readyQueue) regroup(b *board) {
+	var next readyQueue
+	move := func(name string, s *section) bool {
+		assignee, _, _ := strings.Cut(name, "\x00")
+		for priority := range s.byPriority {
+			s.byPriority[priority].Scan(func(pos uint64, key string) bool {
+				next.add(b.sectionOf(key, assignee), queued{uint32(priority), pos, key})
+				return true
+			})
+		}
+		return true
+	}
+	move("", &q.plain)
+	q.steered.Scan(move)
+	*q = next
+}
+
+// NextQueued is the first ready item of a namespace behind a position; 0 is none. It serves feature level 1,
+// which has neither assignees nor rules. What this Txn staged does not show.
+func (x *Txn) NextQueued(s *Space, after uint64) (pos uint64, key string) {
+	item := x.b.queues[s.Number].plain.first(after)
+	return item.pos, item.key
+}
+
+// CoversAll tells whether the queues and counts of the namespaces are those of the pattern.
+func CoversAll(p Pattern, spaces []*Space) bool {
+	for _, s := range spaces {
+		if !p.Covers(s.Pattern) {
+			return false
+		}
+	}
+	return true
+}
+
+// queuesOf calls each for the queues that hold the ready items of a pattern, which meets these leased namespaces.
+func (x *Txn) queuesOf(p Pattern, spaces []*Space, each func(*readyQueue)) {
+	if !CoversAll(p, spaces) {
+		each(&x.b.patternQueue(p).ready)
+		return
+	}
+	for _, space := range spaces {
+		each(&x.b.queues[space.Number])
+	}
+}
+
+// FirstClaimable is the key of the most urgent item of a pattern, behind a position, that a principal may claim
+// now, or "". The items that this Txn staged do not show, but its grants count against the rules.
+func (x *Txn) FirstClaimable(p Pattern, spaces []*Space, principal string, after uint64) string {
+	var first queued
+	x.queuesOf(p, spaces, func(q *readyQueue) {
+		if item := q.first(x, principal, after); item.before(first) {
+			first = item
+		}
+	})
+	return first.key
+}
+
+// PatternHold names a rule that keeps a principal from ready items of a pattern.
+func (x *Txn) PatternHold(p Pattern, spaces []*Space, principal string) (h Hold) {
+	x.queuesOf(p, spaces, func(q *readyQueue) {
+		if h.Why == "" {
+			h = q.hold(x, principal)
+		}
+	})
+	return h
+}
+
+// Claimable tells whether the next claim of a principal may take an item. The queues apply the same three
+// tests to a whole section.
+func (x *Txn) Claimable(l *boardpb.Lease, principal string) bool {
+	return isReady(l) && l.MayGoTo(principal) && x.HoldOn(l.Key).Why == ""
+}
+
+// StagedClaimable calls each for the items that this Txn has changed and that a principal may claim.
+func (x *Txn) StagedClaimable(principal string, each func(*boardpb.Lease)) {
+	for _, ch := range leaseTable.staged(x).list {
+		if x.Claimable(ch.v, principal) {
+			each(ch.v)
+		}
+	}
+}

@@ -1,0 +1,280 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// A queue rule governs the grants of the keys that its pattern matches. It changes no item, so pausing a queue
+// is one small record. What runs under a rule is derived from the leases.
+
+var ruleTable = new(plainTable[*boardpb.QueueRule]) // constant: by pattern
+
+func (e *encoder) rule(board string, v *boardpb.QueueRule) Sum {
+	e.start('u', board)
+	e.str(v.Pattern)
+	e.flag(v.Paused)
+	e.u64(uint64(v.MaxRunning))
+	e.flag(v.Rate != nil)
+	e.u64(uint64(v.Rate.GetCount()))
+	e.i64(v.Rate.GetPerMs())
+	e.flag(v.Open)
+	e.flag(v.Finishing)
+	e.str(v.Author)
+	e.str(v.Reason)
+	e.i64(v.WallMs)
+	for _, g := range v.Grants {
+		e.i64(g.TMs)
+		e.u64(uint64(g.Count))
+	}
+	return e.sum()
+}
+
+// CloneRule shares the rate and the grants, which nobody changes in place.
+func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
+	return &boardpb.QueueRule{Pattern: r.Pattern, Paused: r.Paused, MaxRunning: r.MaxRunning, Rate: r.Rate, Open: r.Open,
+		Finishing: r.Finishing, Author: r.Author, Reason: r.Reason, WallMs: r.WallMs, Grants: r.Grants}
+}
+
+// ruleIndex is what a board derives for one rule.
+type ruleIndex struct {
+	pattern Pattern
+	alone   sectionName // of the unassigned items that no other rule matches
+	counts  ruleCounts
+	staged  ruleCounts // what the Txn adds to them
+	touched bool       // it is in Txn.rules
+}
+
+type ruleCounts struct{ running, pending int }
+
+func (c *ruleCounts) add(l *boardpb.Lease, sign int) {
+	if isHeld(l) {
+		c.running += sign
+	}
+	if l.Pending() {
+		c.pending += sign
+	}
+}
+
+// rulesOf lists the rules of a key by their patterns. Callers must not change the list.
+func (b *board) rulesOf(key string) (rules []*ruleIndex) {
+	if _, lock := PhaseOf(key); lock || b.rules.empty() {
+		return nil
+	}
+	b.rules.matching(key, func(r *ruleIndex) {
+		if rules == nil {
+			rules = r.alone.rules
+		} else {
+			rules = append(slices.Clip(rules), r)
+		}
+	})
+	if len(rules) > 1 {
+		slices.SortFunc(rules, func(a, b *ruleIndex) int { return strings.Compare(a.pattern.text, b.pattern.text) })
+	}
+	return rules
+}
+
+func (b *board) sectionOf(key, assignee string) sectionName {
+	name := sectionName{assignee, b.rulesOf(key)}
+	if assignee == "" && len(name.rules) == 1 {
+		return name.rules[0].alone
+	}
+	for _, r := range name.rules {
+		name.text += r.alone.text
+	}
+	return name
+}
+
+// addRule indexes a rule, and counts nothing for it.
+func (b *board) addRule(pattern string) *ruleIndex {
+	p, _ := ParsePattern(pattern) // checked when it was set
+	r := &ruleIndex{pattern: p}
+	r.alone = sectionName{"\x00" + pattern, []*ruleIndex{r}}
+	b.rules.add(p, r)
+	return r
+}
+
+// indexRules begins a recount, which then counts each lease for its rules.
+func (b *board) indexRules() {
+	b.rules = patternMap[*ruleIndex]{}
+	ruleTable.on(b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
+		if _, why := ParsePattern(pattern); why == "" { // a forged file is refused later
+			b.addRule(pattern)
+		}
+		return true
+	})
+}
+
+// commitRules runs after the leases are committed. A rule that comes or goes costs one look at each item under
+// its prefix, and at each ready item of the queues that it overlaps.
+func (x *Txn) commitRules(at uint64) {
+	b := x.b
+	for _, ch := range ruleTable.staged(x).list {
+		old, existed := ruleTable.on(b).get(ch.key)
+		x.s.followRate(b, old, ch.v)
+		if existed != ch.drop {
+			continue
+		}
+		p, _ := ParsePattern(ch.key)
+		if existed {
+			b.rules.remove(p)
+		} else {
+			r := b.addRule(ch.key)
+			b.eachMatching(p, func(l *boardpb.Lease) { r.counts.add(l, +1) })
+		}
+		for _, space := range b.schema.Meets(p) {
+			b.queues[space.Number].regroup(b)
+		}
+		for _, q := range b.patterns.all {
+			if q.pattern.Overlaps(p) {
+				q.ready.regroup(b)
+			}
+		}
+	}
+	commitPlain(x, at, ruleTable, (*encoder).rule)
+}
+
+func loadRule(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	rule := r.GetQueueRule()
+	sum := s.enc.rule(b.name, rule)
+	old, _ := ruleTable.on(b).get(rule.Pattern)
+	ruleTable.on(b).put(0, rule.Pattern, rule, sum)
+	s.followRate(b, old, rule)
+	return sum
+}
+
+// rules gives a fork the newest rules, as it gets the newest settings. It has granted nothing yet.
+func (f *forking) rules() {
+	ruleTable.walk(f.then, func(r *boardpb.QueueRule) bool {
+		r = CloneRule(r)
+		r.Grants = nil
+		return f.carry("queue_rule", r, 0)
+	})
+}
+
+func (s *soundness) rules() {
+	s.must(ruleTable.on(s.b).len() <= MaxRules, "it has more than %d queue rules", MaxRules)
+	ruleTable.on(s.b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
+		r := rec.newest()
+		_, why := ParsePattern(pattern)
+		rate := r.Rate == nil && len(r.Grants) == 0 || r.Rate.GetCount() > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
+		return s.must(why == "" && rate && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) }),
+			"the queue rule of %q is not valid", pattern)
+	})
+}
+
+// Rule returns the rule with exactly this pattern, or nil. Change only a copy of it.
+func (x *Txn) Rule(pattern string) *boardpb.QueueRule {
+	r, _ := lookup(x, ruleTable, pattern)
+	return r
+}
+
+// RuleCount is how many rules the board had before this Txn.
+func (x *Txn) RuleCount() int { return ruleTable.on(x.b).len() }
+
+// PutRule stages a rule, or removes one that says nothing.
+func (x *Txn) PutRule(r *boardpb.QueueRule) {
+	p, _ := ParsePattern(r.Pattern)
+	if index := x.b.rules.get(p); index != nil {
+		x.touchRule(index)
+	}
+	if r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing {
+		ruleTable.put(x, r.Pattern, r, false)
+	} else if x.Rule(r.Pattern) != nil {
+		ruleTable.put(x, r.Pattern, nil, true)
+	}
+}
+
+// AddsRule tells whether this Txn makes a rule, which governs grants only from the next commit on.
+func (x *Txn) AddsRule() bool {
+	return slices.ContainsFunc(ruleTable.staged(x).list, func(ch stagedChange[*boardpb.QueueRule]) bool {
+		return ruleTable.on(x.b).record(ch.key) == nil
+	})
+}
+
+func (x *Txn) touchRule(r *ruleIndex) {
+	if !r.touched {
+		r.touched, x.rules = true, append(x.rules, r)
+	}
+}
+
+// countForRules follows a staged change of a lease.
+func (x *Txn) countForRules(old, l *boardpb.Lease) {
+	if x.b.rules.empty() || isHeld(old) == isHeld(l) && old.Pending() == l.Pending() {
+		return
+	}
+	for _, r := range x.b.rulesOf(l.Key) {
+		x.touchRule(r)
+		r.staged.add(old, -1)
+		r.staged.add(l, +1)
+	}
+}
+
+func (x *Txn) discardRules() {
+	for _, r := range x.rules {
+		r.staged, r.touched = ruleCounts{}, false
+	}
+	clear(x.rules)
+	x.rules = x.rules[:0]
+}
+
+// IsOpen tells whether a rule says that more items of a pattern may come.
+func (x *Txn) IsOpen(p Pattern) (open bool) {
+	says := func(r *boardpb.QueueRule) bool { return r.GetOpen() && patternOf(r).Overlaps(p) }
+	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
+		open = says(x.Rule(pattern))
+		return !open
+	})
+	return open || slices.ContainsFunc(ruleTable.staged(x).list, func(ch stagedChange[*boardpb.QueueRule]) bool { return says(ch.v) })
+}
+
+func patternOf(r *boardpb.QueueRule) Pattern {
+	p, _ := ParsePattern(r.Pattern) // checked when it was set
+	return p
+}
+
+// FinishedRules lists the finishing rules that this Txn has left without a pending item.
+func (x *Txn) FinishedRules() (finished []Pattern) {
+	for _, r := range x.rules {
+		if r.counts.pending+r.staged.pending == 0 && x.Rule(r.pattern.text).GetFinishing() {
+			finished = append(finished, r.pattern)
+		}
+	}
+	return finished
+}
+
+// RuleStates lists the rules of a board in the order of their patterns. Callers must not change them.
+func (b *Board) RuleStates() []RuleState {
+	if b.past != nil {
+		return nil
+	}
+	if b.ruleStates != nil {
+		return *b.ruleStates
+	}
+	b.ruleStates = new([]RuleState)
+	ruleTable.all(b.published, func(r *boardpb.QueueRule) bool {
+		state := RuleState{QueueRule: r, Matcher: patternOf(r)}
+		b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, state.Matcher.Prefix(), func(key string, _ *boardpb.Lease) bool {
+			if state.Matcher.Match(key) {
+				state.Running++
+			}
+			return strings.HasPrefix(key, state.Matcher.Prefix())
+		})
+		*b.ruleStates = append(*b.ruleStates, state)
+		return true
+	})
+	return *b.ruleStates
+}
+
+// OpenRule is the pattern of a rule which says that more items of a pattern may come, or "".
+func (b *Board) OpenRule(p Pattern) (pattern string) {
+	ruleTable.all(b.published, func(r *boardpb.QueueRule) bool {
+		if r.Open && patternOf(r).Overlaps(p) {
+			pattern = r.Pattern
+		}
+		return pattern == ""
+	})
+	return pattern
+}

@@ -1,0 +1,90 @@
+package steer
+
+import (
+	"slices"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// canceller is one step of a cancel.
+type canceller struct {
+	*step
+	op   *boardpb.CancelItems
+	seen map[string]bool // dependents that this step has dealt with; a dry run leaves no other trace of that
+}
+
+func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
+	c := canceller{newStep(x, op.Items, ready, delayed, blocked, held, parked), op, map[string]bool{}}
+	takesCancelled := len(op.Items.Statuses) == 0 || slices.Contains(c.statuses, cancelled)
+	c.statuses = slices.DeleteFunc(slices.Clone(c.statuses), func(s boardpb.ItemStatus) bool { return s == cancelled })
+	// An item that is cancelled already may have dependents left: from the step before, or from a cancel without them.
+	return c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
+		return op.Dependents && l.Dependents > 0 && (takesCancelled || l.Key == op.Items.From) && c.mayChange(l)
+	})
+}
+
+func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
+	if !l.Cancelled && !c.seen[l.Key] {
+		c.cancelOne(l)
+	}
+	return !c.op.Dependents || l.Dependents == 0 || c.cancelDependents(l), nil
+}
+
+func (c canceller) cancelOne(l *boardpb.Lease) {
+	if c.selects(l) {
+		c.tally.Changed++
+	} else {
+		c.tally.Dependents++
+	}
+	if l.Status() == held {
+		c.tally.Held++
+	}
+	if !c.items.DryRun {
+		c.changes += weight(len(l.Needs) + len(l.After))
+		board.CancelItem(c.x, l, c.op.Reason)
+	} else if c.op.Dependents {
+		c.seen[l.Key] = true
+	}
+}
+
+// cancelDependents cancels the farthest dependents first. A cancelled item no longer counts as a dependent, so in
+// any other order the next step could not find the ones behind it.
+func (c canceller) cancelDependents(root *boardpb.Lease) (finished bool) {
+	// A dry run in several steps would count the dependents that its items share more than once.
+	c.unbounded = c.items.DryRun
+	type visit struct{ key, lastDependent string }
+	for path := []visit{{key: root.Key}}; !c.full(); {
+		top := &path[len(path)-1]
+		l := c.x.Lease(top.key)
+		if top.lastDependent = c.x.NextDependent(l, top.lastDependent); top.lastDependent != "" {
+			if c.descended++; c.takes(l, c.x.Lease(top.lastDependent)) {
+				path = append(path, visit{key: top.lastDependent})
+			}
+			continue
+		}
+		if path = path[:len(path)-1]; len(path) == 0 {
+			return true
+		}
+		c.cancelOne(l)
+	}
+	return false
+}
+
+// takes tells whether a dependent of l is to be cancelled, and counts one that the caller may not change.
+func (c canceller) takes(l, dependent *boardpb.Lease) bool {
+	if c.seen[dependent.Key] || !state.IsPrerequisite(l, dependent) || dependent.Cancelled {
+		return false
+	}
+	c.seen[dependent.Key] = true
+	reach := board.Reach{Board: c.x.BoardName(), Keys: []string{dependent.Key}}
+	allowed := c.mayChange(dependent) && board.Admit(c.x.Cluster(), c.x.Command().Actor, reach) == nil
+	if !allowed && !c.selects(dependent) { // a selected one is counted in its own turn
+		c.tally.Forbidden++
+	}
+	return allowed
+}
+
+// weight is what a change with so many links counts for, so that a step links no more items than an Enqueue.
+func weight(links int) int { return 1 + links*state.SteerPerStep/state.MaxEnqueueNeeds }

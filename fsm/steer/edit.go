@@ -1,0 +1,137 @@
+package steer
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// editor is one step of an edit.
+type editor struct {
+	*step
+	op     *boardpb.EditItems
+	cycles *state.CycleSearch
+}
+
+func edit(x *state.Txn, op *boardpb.EditItems) *boardpb.Result {
+	e := editor{newStep(x, op.Items, ready, delayed, blocked, parked), op, &state.CycleSearch{ThroughParked: true, SameWaits: op.After == nil}}
+	byDefault := len(op.Items.Statuses) == 0
+	if byDefault && e.single() {
+		e.statuses = append(e.statuses, cancelled, done)
+	}
+	if op.DelayMs != nil && !e.changesMoreThanDelay() { // an item that has ended has no delay
+		e.statuses = slices.DeleteFunc(slices.Clone(e.statuses), func(s boardpb.ItemStatus) bool { return s == parked || s == cancelled || s == done })
+	}
+	return e.run(e.visit, held, func(*boardpb.Lease) bool {
+		if byDefault {
+			e.tally.Held++
+		}
+		return false
+	})
+}
+
+func (e editor) changesMoreThanDelay() bool {
+	return slices.ContainsFunc(e.fields(), func(field string) bool { return field != "delay" })
+}
+
+// fields names what the edit changes.
+func (e editor) fields() (names []string) {
+	add := func(name string, changes bool) {
+		if changes {
+			names = append(names, name)
+		}
+	}
+	add("priority", e.op.Priority != nil)
+	add("delay", e.op.DelayMs != nil)
+	add("needs", e.op.Needs != nil)
+	add("after", e.op.After != nil)
+	add("assignee", e.op.Assignee != nil)
+	add("value", e.op.Value != nil)
+	return names
+}
+
+func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
+	x, op := e.x, e.op
+	if r := e.checkWaits(l); r != nil {
+		return true, r
+	}
+	if e.tally.Changed++; e.items.DryRun {
+		return true, nil
+	}
+	e.changes += weight(len(l.Needs)+len(l.After)+len(op.Needs.GetKeys())+len(op.After.GetKeys())) + len(op.Value)*state.SteerPerStep/state.SteerStepBytes
+	if need := e.growth(l); need > 0 {
+		if r := board.RoomFor(x, l.Key, need); r != nil {
+			return true, r
+		}
+	}
+	next := x.CloneLease(x.Lease(l.Key))
+	if op.Value != nil {
+		if next, r = board.ReplaceInput(x, next, op.Value); r != nil {
+			return true, r
+		}
+	}
+	if op.Priority != nil {
+		next.Priority = op.Priority
+	}
+	if op.DelayMs != nil && next.Pending() {
+		board.DelayItem(x, next, *op.DelayMs)
+	}
+	if op.Needs != nil {
+		x.ReplaceNeeds(next, op.Needs.Keys)
+	}
+	if op.After != nil {
+		next.After = op.After.Keys
+	}
+	if op.Assignee != nil {
+		next.Assignee = *op.Assignee
+	}
+	next.Rev = x.Rev()
+	x.PutLease(next)
+	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_EDIT, Surface: boardpb.Surface_SURFACE_LEASE, Key: l.Key, Generation: l.Generation,
+		To: op.GetAssignee(), Reason: board.Because(strings.Join(e.fields(), ", "), op.Reason)})
+	return true, nil
+}
+
+// growth is how many more bytes the new lists of an item count for.
+func (e editor) growth(l *boardpb.Lease) uint64 {
+	var before, after uint64
+	if e.op.Needs != nil {
+		before, after = state.NeedsBytes(l.Needs), state.NeedsBytes(e.op.Needs.Keys)
+	}
+	if e.op.After != nil {
+		before, after = before+state.NeedsBytes(l.After), after+state.NeedsBytes(e.op.After.Keys)
+	}
+	return after - min(before, after)
+}
+
+// checkWaits refuses new needs or a new after that name no item, or that would make l wait for itself.
+func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
+	needs, after := e.op.Needs.GetKeys(), e.op.After.GetKeys()
+	if e.op.Needs == nil && e.op.After == nil {
+		return nil
+	}
+	if slices.Contains(needs, l.Key) || slices.Contains(after, l.Key) {
+		return board.RefuseCycle([]string{l.Key})
+	}
+	if r := board.CheckWaitsExist(e.x, needs, after); r != nil {
+		return r
+	}
+	proposed := state.CloneLease(l)
+	if proposed.State, proposed.Cancelled = boardpb.LeaseState_LEASE_STATE_FREE, false; e.op.Needs != nil {
+		proposed.Needs, proposed.NeedsPos = needs, e.x.NextQueuePos()
+	}
+	if e.op.After != nil {
+		proposed.After = after
+	}
+	before := e.cycles.Work
+	cycle := e.cycles.Cycle(e.x, proposed)
+	if e.scanned += len(needs) + len(after); e.cycles.SameWaits {
+		e.descended += e.cycles.Work - before // the step pays this once
+	} else {
+		e.scanned += e.cycles.Work - before
+	}
+	return board.RefuseCycle(cycle)
+}

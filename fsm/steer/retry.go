@@ -1,0 +1,108 @@
+package steer
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// retrier is one step of a retry.
+type retrier struct {
+	*step
+	note    string
+	entered map[string]bool // keys, and patterns of after, that this step has gone into
+}
+
+func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
+	r := retrier{newStep(x, op.Items, parked), op.Note, map[string]bool{}}
+	if r.upToRev == 0 {
+		r.upToRev = x.Head() // an item that ends again while the retry runs is not retried twice
+	}
+	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(*boardpb.Lease) bool { return false })
+}
+
+func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
+	if !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single() && !r.retryPrerequisites(l) {
+		return false, nil
+	}
+	if refused = r.retryOne(r.x.Lease(l.Key)); refused != nil && !r.single() {
+		r.tally.Skipped++
+		return true, nil
+	}
+	return true, refused
+}
+
+func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
+	var search state.CycleSearch
+	refused := board.CheckRequeue(r.x, l, &search)
+	if r.scanned += search.Work; refused != nil {
+		return refused
+	}
+	if r.tally.Changed++; !r.items.DryRun {
+		r.changes += weight(len(l.Needs) + len(l.After))
+		board.Requeue(r.x, l, r.note)
+	}
+	return nil
+}
+
+// descent is an item on the way down to the prerequisites that go before it.
+type descent struct {
+	key   string
+	waits []string // the needs and the entries of after that are still to look at
+	from  string   // how far the first of them has been looked through, if it is a pattern
+}
+
+func descentOf(l *boardpb.Lease) descent {
+	return descent{key: l.Key, waits: slices.Concat(l.Needs, l.After)}
+}
+
+// retryPrerequisites retries the selected items that l waits for, and theirs before them. Otherwise a worker could
+// claim l between two steps, and run it on old results. It keeps its own stack, because a chain may be very long.
+func (r retrier) retryPrerequisites(l *boardpb.Lease) (finished bool) {
+	r.entered[l.Key] = true
+	for path := []descent{descentOf(l)}; !r.full(); {
+		if next := r.nextPrerequisite(&path[len(path)-1]); next != nil {
+			r.entered[next.Key], path = true, append(path, descentOf(next))
+			continue
+		}
+		key := path[len(path)-1].key
+		if path = path[:len(path)-1]; len(path) == 0 {
+			return true
+		}
+		r.retryOne(r.x.Lease(key)) // if it is refused, it is counted in its own turn
+	}
+	return false
+}
+
+// nextPrerequisite is the next item that must be retried before that of d, or nil.
+func (r retrier) nextPrerequisite(d *descent) (next *boardpb.Lease) {
+	consider := func(key string) {
+		if l := r.x.Lease(key); !r.entered[key] && r.selects(l) && r.mayChange(l) {
+			next = l
+		}
+	}
+	for next == nil && len(d.waits) > 0 {
+		entry := d.waits[0]
+		if r.descended++; !strings.Contains(entry, "*") {
+			consider(entry)
+		} else if d.from != "" || !r.entered[entry] {
+			r.entered[entry] = true
+			p, _ := state.ParsePattern(entry)
+			r.x.ItemKeys(max(p.Prefix(), d.from), func(key string, status boardpb.ItemStatus) bool {
+				if r.descended++; slices.Contains(r.statuses, status) && p.Match(key) && state.Covers(p, r.x.Lease(key)) {
+					consider(key)
+				}
+				return next == nil && strings.HasPrefix(key, p.Prefix())
+			})
+			if next != nil {
+				d.from = next.Key + "\x00"
+				return next
+			}
+		}
+		d.waits, d.from = d.waits[1:], ""
+	}
+	return next
+}

@@ -1,0 +1,121 @@
+package steer
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// setRule changes the rule of a pattern. The items under it stay as they are.
+func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
+	p, _ := state.ParsePattern(op.Pattern) // checked before
+	old := x.Rule(op.Pattern)
+	if old == nil { // a rule that has outlived its namespace can still be lifted
+		if _, r := board.LeasedSpaces(x, p); r != nil {
+			return r
+		}
+		old = &boardpb.QueueRule{Pattern: op.Pattern}
+	}
+	rule := state.CloneRule(old)
+	changes := applyChanges(rule, op)
+	if len(changes) > 0 {
+		if x.Rule(op.Pattern) == nil && x.RuleCount() >= state.MaxRules {
+			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: op.Pattern, Field: board.FieldRules, Got: uint64(x.RuleCount()), Limit: state.MaxRules}
+		}
+		if !old.Paused || !rule.Paused { // for as long as a pause lasts, the rule says who began it and why
+			rule.Author, rule.Reason, rule.WallMs = board.Caller(x), op.Reason, x.Wall()
+		}
+		x.PutRule(rule)
+	}
+	switch {
+	case op.Open == nil:
+	case *op.Open:
+		x.QueueOpened(p)
+	case x.QueueFinished(p) && !old.Open:
+		changes = append(changes, "finished")
+	}
+	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
+	if len(changes) > 0 {
+		out.Tally.Changed = 1
+		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_QUEUE_SET, Surface: boardpb.Surface_SURFACE_BOARD, Key: op.Pattern,
+			Reason: board.Because(strings.Join(changes, ", "), op.Reason)})
+	}
+	return out
+}
+
+// applyChanges words each change that it makes.
+func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []string) {
+	say := func(set bool, ifSet, otherwise string) {
+		if !set {
+			ifSet = otherwise
+		}
+		changes = append(changes, ifSet)
+	}
+	if op.Paused != nil && *op.Paused != rule.Paused {
+		rule.Paused = *op.Paused
+		say(rule.Paused, "paused", "resumed")
+	}
+	if op.MaxRunning != nil && *op.MaxRunning != rule.MaxRunning {
+		rule.MaxRunning = *op.MaxRunning
+		say(rule.MaxRunning > 0, fmt.Sprintf("running limit %d", rule.MaxRunning), "no running limit")
+	}
+	if rate := op.Rate; rate != nil && (rate.Count != rule.Rate.GetCount() || rate.Count > 0 && rate.PerMs != rule.Rate.PerMs) {
+		if rule.Rate = rate; rate.Count == 0 {
+			rule.Rate, rule.Grants = nil, nil
+		}
+		say(rate.Count > 0, fmt.Sprintf("rate %d per %s", rate.Count, time.Duration(rate.PerMs)*time.Millisecond), "no rate limit")
+	}
+	if op.Open != nil && *op.Open != rule.Open {
+		rule.Open, rule.Finishing = *op.Open, !*op.Open
+		say(rule.Open, "opened", "finished")
+	}
+	return changes
+}
+
+// Aftermath is what a commit leaves to do for the claims that wait under queue rules.
+type Aftermath struct{ eased, finished []state.Pattern }
+
+// AftermathOf looks at a Txn that is about to commit.
+func AftermathOf(x *state.Txn) Aftermath { return Aftermath{x.EasedRules(), x.FinishedRules()} }
+
+// Settle does that work. It takes a commit for each grant, because the queues show only what is committed.
+func (a Aftermath) Settle(s *state.State, name string, commit func(*state.Txn)) {
+	if len(a.eased) > 0 {
+		serveInOrder(s, name, a.eased, commit)
+	}
+	for _, p := range a.finished {
+		x := s.BeginTxn(name, nil)
+		endFinished(x, p)
+		commit(x)
+	}
+}
+
+// serveInOrder offers the waiting claims their turn, the oldest first, until the rules that eased allow no more.
+func serveInOrder(s *state.State, name string, eased []state.Pattern, commit func(*state.Txn)) {
+	x := s.BeginTxn(name, nil)
+	for w := x.NextWait(0); w != nil && x.MayGrantUnder(eased); w = x.NextWait(w.Number) {
+		if board.ServeWait(x, w) {
+			commit(x)
+			x = s.BeginTxn(name, nil)
+		}
+	}
+}
+
+// endFinished wakes the claims that wait for more items of a queue whose last item has ended.
+func endFinished(x *state.Txn, queue state.Pattern) {
+	rule := state.CloneRule(x.Rule(queue.String()))
+	rule.Finishing = false
+	x.PutRule(rule)
+	for _, w := range x.WaitsOf("") {
+		if w.Next == nil {
+			continue
+		}
+		if p, _ := state.ParsePattern(w.Next.Pattern); queue.Covers(p) && !x.IsOpen(p) {
+			board.Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: w.Next.Pattern, Field: boardpb.FieldFinished})
+		}
+	}
+}

@@ -1,0 +1,172 @@
+package steer
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	ready     = boardpb.ItemStatus_ITEM_STATUS_READY
+	delayed   = boardpb.ItemStatus_ITEM_STATUS_DELAYED
+	blocked   = boardpb.ItemStatus_ITEM_STATUS_BLOCKED
+	held      = boardpb.ItemStatus_ITEM_STATUS_HELD
+	parked    = boardpb.ItemStatus_ITEM_STATUS_PARKED
+	done      = boardpb.ItemStatus_ITEM_STATUS_DONE
+	cancelled = boardpb.ItemStatus_ITEM_STATUS_CANCELLED
+)
+
+// Apply runs a command of this package. It returns nil for any other.
+func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
+	switch o := c.Op.(type) {
+	case *boardpb.Command_CancelItems:
+		return cancel(x, o.CancelItems)
+	case *boardpb.Command_RetryItems:
+		return retry(x, o.RetryItems)
+	case *boardpb.Command_EditItems:
+		return edit(x, o.EditItems)
+	case *boardpb.Command_QueueSet:
+		return setRule(x, o.QueueSet)
+	}
+	return nil
+}
+
+// descentShare lets a step change one item for every so many that it had to pass on its way to them. A long
+// chain is then walked a few times, and not once for every SteerPerStep of its items.
+const descentShare = 16
+
+// step is one bounded part of a command on a selection.
+type step struct {
+	x        *state.Txn
+	items    *boardpb.Selection
+	pattern  state.Pattern
+	statuses []boardpb.ItemStatus
+	upToRev  uint64
+	isAdmin  bool
+	tally    *boardpb.Tally
+
+	scanned   int  // items of the selection, and the work that they took
+	changes   int  // of at most SteerPerStep; a large change counts several times
+	descended int  // items that were passed on the way to prerequisites or dependents
+	unbounded bool // the step must run to the end of the selection
+}
+
+func newStep(x *state.Txn, items *boardpb.Selection, byDefault ...boardpb.ItemStatus) *step {
+	actor := x.Command().Actor
+	s := &step{x: x, items: items, statuses: items.Statuses, upToRev: items.UpToRev, tally: &boardpb.Tally{},
+		isAdmin: state.HasRole(actor, boardpb.Role_ROLE_ORCHESTRATOR) || state.HasRole(actor, boardpb.Role_ROLE_OPERATOR)}
+	if len(s.statuses) == 0 {
+		s.statuses = byDefault
+	}
+	if len(items.Keys) == 0 {
+		s.pattern, _ = state.ParsePattern(items.Pattern) // checked before
+	}
+	return s
+}
+
+// single tells whether the caller named one key, and so wants a refusal instead of a count.
+func (s *step) single() bool { return len(s.items.Keys) == 0 && s.pattern.Literal() }
+
+// names tells whether the pattern or the keys of the selection have a key.
+func (s *step) names(key string) bool {
+	if len(s.items.Keys) == 0 {
+		return s.pattern.Match(key)
+	}
+	_, found := slices.BinarySearch(s.items.Keys, key)
+	return found
+}
+
+// selects tells whether an item, which may be nil, belongs to the selection.
+func (s *step) selects(l *boardpb.Lease) bool {
+	return l.GetPosted() && slices.Contains(s.statuses, l.Status()) && (s.upToRev == 0 || l.Rev <= s.upToRev) && s.names(l.Key)
+}
+
+func (s *step) mayChange(l *boardpb.Lease) bool {
+	return s.isAdmin || board.Poster(s.x, l) == board.Caller(s.x)
+}
+
+// full tells whether the step has changed as much as it may.
+func (s *step) full() bool {
+	return !s.unbounded && s.changes >= max(state.SteerPerStep, s.descended/descentShare)
+}
+
+// change is what a command does to one item. It returns a refusal that ends the command, or finished false if
+// the step is full and the next one must begin with the same item.
+type change func(l *boardpb.Lease) (finished bool, r *boardpb.Result)
+
+// run takes the step. It offers visit the selected items that the caller may change. also sees the other items
+// with the status other, and tells whether visit should get them too.
+func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Lease) bool) *boardpb.Result {
+	if r := s.refuse(other); r != nil {
+		return r
+	}
+	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: s.tally, Version: s.upToRev}
+	var refused *boardpb.Result
+	s.walk(func(key string, status boardpb.ItemStatus) bool {
+		if s.scanned++; s.full() || s.scanned > state.SteerScan && !s.unbounded {
+			out.Key = key
+			return false
+		}
+		if status != other && !slices.Contains(s.statuses, status) || !s.names(key) {
+			return true
+		}
+		finished := true
+		switch l := s.x.Lease(key); {
+		case s.selects(l) && !s.mayChange(l):
+			s.tally.Forbidden++
+		case s.selects(l), l.Posted && l.Status() == other && also(l):
+			finished, refused = visit(l)
+		}
+		if !finished {
+			out.Key = key
+		}
+		return finished && refused == nil
+	})
+	if refused != nil {
+		return refused
+	}
+	return out
+}
+
+// refuse answers for a pattern that can have no items, and for a single key that cannot be changed.
+func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
+	if len(s.items.Keys) > 0 {
+		return nil
+	}
+	if _, r := board.LeasedSpaces(s.x, s.pattern); r != nil || !s.single() {
+		return r
+	}
+	switch l := s.x.Lease(s.items.Pattern); {
+	case !l.GetPosted():
+		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
+	case !s.mayChange(l):
+		return board.NotPoster(s.x, l)
+	case s.selects(l), other == cancelled && l.Cancelled:
+		return nil
+	case slices.Contains(s.statuses, l.Status()):
+		r := board.WrongStatus(l)
+		r.Field = "changed since you looked"
+		return r
+	default:
+		return board.WrongStatus(l)
+	}
+}
+
+// walk visits the keys that the selection may name from its cursor on, with their statuses before this step.
+func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
+	if len(s.items.Keys) == 0 {
+		prefix := s.pattern.Prefix()
+		s.x.ItemKeys(max(prefix, s.items.From), func(key string, status boardpb.ItemStatus) bool {
+			return strings.HasPrefix(key, prefix) && (!s.single() || key == prefix) && each(key, status)
+		})
+		return
+	}
+	for _, key := range s.items.Keys {
+		if l := s.x.LeaseBefore(key); key >= s.items.From && l != nil && !each(key, l.Status()) {
+			return
+		}
+	}
+}

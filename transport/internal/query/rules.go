@@ -1,0 +1,45 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// ruleRows lists the rules that overlap a pattern and govern keys that the caller may read.
+func ruleRows(b *state.Board, actor *boardpb.Actor, p state.Pattern) (rows []*wirepb.RuleRow) {
+	scope := board.CredentialByID(b.Cluster(), actor.GetCredential()).GetKeys()
+	for _, r := range b.RuleStates() {
+		concerns := len(scope) == 0 || slices.ContainsFunc(scope, func(keys string) bool {
+			allowed, _ := state.ParsePattern(keys) // checked when the credential was made
+			return allowed.Overlaps(r.Matcher)
+		})
+		if concerns && r.Matcher.Overlaps(p) {
+			rule := state.CloneRule(r.QueueRule)
+			rule.Grants = nil
+			rows = append(rows, &wirepb.RuleRow{Rule: rule, Running: uint32(r.Running), RecentGrants: r.RecentGrants(), HoldsBack: r.Hold(1, 1).Why})
+		}
+	}
+	return rows
+}
+
+func readRules(b *state.Board, actor *boardpb.Actor, q *wirepb.RulesQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	p, why := state.ParsePattern(cmp.Or(q.Pattern, "**"))
+	if why != "" {
+		return refusal.BadField("pattern", fmt.Sprintf("pattern %+q: %s", refusal.Clip(q.Pattern, 80), why), "leave it out to list all rules")
+	}
+	rows := ruleRows(b, actor, p)
+	for _, row := range rows {
+		if mayReadKey(b, actor, row.Rule.Pattern) == nil {
+			row.Counts = board.CountsOf(b, row.Rule.Pattern)
+		}
+	}
+	answer.Answer = &wirepb.ReadResponse_Rules{Rules: &wirepb.RulesAnswer{Rules: rows}}
+	return nil
+}
