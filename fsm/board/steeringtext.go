@@ -99,13 +99,31 @@ func timeLimitReason(l *boardpb.Lease) string {
 	return "the attempt exceeded its time limit of " + span(l.TimeLimitMs)
 }
 
+// RateText writes a rate as people type it: "100/m", "5/10s".
+func RateText(rate *boardpb.Rate) string {
+	n, unit := rate.PerMs, "ms"
+	for _, next := range []struct {
+		factor int64
+		unit   string
+	}{{1000, "s"}, {60, "m"}, {60, "h"}, {24, "d"}} {
+		if n%next.factor != 0 {
+			break
+		}
+		n, unit = n/next.factor, next.unit
+	}
+	if n == 1 {
+		return fmt.Sprintf("%d/%s", rate.Count, unit)
+	}
+	return fmt.Sprintf("%d/%d%s", rate.Count, n, unit)
+}
+
 // holdText says what a rule allows.
 func holdText(h state.Hold) string {
 	switch h.Why {
 	case boardpb.FieldRunningLimit:
 		return fmt.Sprintf("%s runs at most %d items at a time", h.Rule.Pattern, h.Rule.MaxRunning)
 	case boardpb.FieldRateLimit:
-		return fmt.Sprintf("%s starts at most %d items within %s", h.Rule.Pattern, h.Rule.Rate.Count, span(h.Rule.Rate.PerMs))
+		return fmt.Sprintf("%s has reached its rate limit of %s", h.Rule.Pattern, RateText(h.Rule.Rate))
 	}
 	return h.Rule.Pattern + " is paused" + quoted(h.Rule.Reason)
 }

@@ -3,7 +3,6 @@ package steer
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -67,7 +66,7 @@ func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []stri
 		if rule.Rate = rate; rate.Count == 0 {
 			rule.Rate, rule.Grants = nil, nil
 		}
-		say(rate.Count > 0, fmt.Sprintf("rate %d per %s", rate.Count, time.Duration(rate.PerMs)*time.Millisecond), "no rate limit")
+		say(rate.Count > 0, "rate "+board.RateText(rate), "no rate limit")
 	}
 	if op.Open != nil && *op.Open != rule.Open {
 		rule.Open, rule.Finishing = *op.Open, !*op.Open
