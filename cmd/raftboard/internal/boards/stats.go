@@ -62,18 +62,24 @@ func statsTable(s *wirepb.StatsAnswer, rev uint64) *render.Table {
 	t.Row("reclaims", cli.Num(c.GetReclaims()), reclaimNote(s))
 	t.Row("fence rejections", cli.Num(c.GetFenceRejections()))
 	t.Row("parked items", cli.Num(jsonform.ParkedNow(s)), fmt.Sprintf("%d times an item was tried out", c.GetParks()))
+	if n := jsonform.CancelledNow(s); n > 0 {
+		t.Row("cancelled items", cli.Num(n))
+	}
 	t.Row("reads of others", cli.Num(c.GetCrossReads()), readsNote(c))
 	for _, p := range s.GetReadPairs() {
 		t.Row("reads by "+p.GetReader(), cli.Num(p.GetCount()), "of what "+p.GetAuthor()+" wrote")
 	}
 	for _, ns := range s.GetNamespaces() {
 		note := ""
-		if ns.GetReady()+ns.GetHeld()+ns.GetDelayed()+ns.GetParked()+ns.GetDone()+ns.GetBlocked() > 0 {
+		if ns.GetReady()+ns.GetHeld()+ns.GetDelayed()+ns.GetParked()+ns.GetDone()+ns.GetBlocked()+ns.GetCancelled() > 0 {
 			note = fmt.Sprintf("ready %d, held %d, delayed %d, parked %d, done %d", ns.GetReady(), ns.GetHeld(), ns.GetDelayed(),
 				ns.GetParked(), ns.GetDone())
 		}
 		if ns.GetBlocked() > 0 {
 			note += fmt.Sprintf(", blocked %d", ns.GetBlocked())
+		}
+		if ns.GetCancelled() > 0 {
+			note += fmt.Sprintf(", cancelled %d", ns.GetCancelled())
 		}
 		t.Row("entries "+ns.GetPattern(), cli.Num(ns.GetEntries()), note)
 	}

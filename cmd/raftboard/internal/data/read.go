@@ -102,6 +102,9 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			a.console.Suggest("1 of $count items: {history $key}", n, e.GetKey())
 		}
 		a.mentionMark(e, jsonform.MarkWord(answer.GetMark()))
+		if l := answer.GetLease(); l.GetCancelled() && !a.console.Out.Machine() { // its value could pass for a result
+			a.console.Warn("note: %s has no result: %s", e.GetKey(), render.Safe(l.GetReason()))
+		}
 		if f.raw {
 			if err := a.console.Raw(e.GetValue(), f.watch || hasPattern); err != nil {
 				return err

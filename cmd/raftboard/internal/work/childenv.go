@@ -31,7 +31,9 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanU
 	handle := lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
 	env = append(a.connectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
-		"RAFTBOARD_NEEDS_FILE="+needs)
+		"RAFTBOARD_NEEDS_FILE="+needs,
+		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
+		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef())
 	if urls != nil { // an inherited URL belongs to another cluster, so it must go even if none is found
 		env = slices.DeleteFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "RAFTBOARD_URL=") })
 		if list := urls.current(held.Context()); list != "" {

@@ -24,17 +24,18 @@ import (
 )
 
 type claimsFlags struct {
-	mine, reclaimable, free, parked, done, all, watch bool
-	holder                                            string
-	expiring                                          time.Duration
-	limit                                             uint32
+	mine, reclaimable, free, parked, cancelled, done, all, watch bool
+	holder                                                       string
+	expiring                                                     time.Duration
+	limit                                                        uint32
 }
 
 func (a *app) claimsCommand() *cobra.Command {
 	var f claimsFlags
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "claims [PATTERN]", Short: "List who holds which items, and for how much longer",
-		Long: `Without flags it lists held and parked items, and leases that ran out.`,
+		Long: `Without flags it lists held and parked items, and leases that ran out. It only counts the
+items that are unclaimed or cancelled.`,
 		Example: `raftboard claims
 raftboard claims 'claims/**' --all`,
 		Args: cobra.MaximumNArgs(1),
@@ -44,6 +45,9 @@ raftboard claims 'claims/**' --all`,
 			}
 			if f.all && (f.free || f.parked || f.done || f.reclaimable) {
 				return exitcode.Usagef("leave out one of them", "--all excludes --free, --parked, --done and --reclaimable")
+			}
+			if f.cancelled && (f.all || f.free || f.done || f.reclaimable) {
+				return exitcode.Usagef("leave out one of them", "--cancelled excludes --all, --free, --done and --reclaimable")
 			}
 			b, err := a.remote.Board(ctx)
 			if err != nil {
@@ -65,6 +69,7 @@ raftboard claims 'claims/**' --all`,
 	c.Flags().BoolVar(&f.reclaimable, "reclaimable", false, "list only the leases that ran out, oldest first")
 	c.Flags().BoolVar(&f.free, "free", false, "list only unfinished items that nobody holds: ready, delayed or blocked")
 	c.Flags().BoolVar(&f.parked, "parked", false, "list only the parked items")
+	c.Flags().BoolVar(&f.cancelled, "cancelled", false, "list only the cancelled items")
 	c.Flags().BoolVar(&f.done, "done", false, "list only the finished items")
 	c.Flags().BoolVar(&f.all, "all", false, "list the items in every state, and count them")
 	c.Flags().Uint32Var(&f.limit, "limit", 1000, "list at most this many items")
@@ -92,7 +97,7 @@ func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 		return []*wirepb.LeasesQuery{expired}
 	case f.free:
 		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_FREE)}
-	case f.parked:
+	case f.parked, f.cancelled:
 		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_PARKED)}
 	case f.done:
 		return []*wirepb.LeasesQuery{base(boardpb.LeaseState_LEASE_STATE_DONE)}
@@ -103,10 +108,26 @@ func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 		base(boardpb.LeaseState_LEASE_STATE_PARKED), expired}
 }
 
+// byStatus tells whether a flag replaces the default choice of statuses.
+func (f *claimsFlags) byStatus() bool {
+	return f.free || f.parked || f.cancelled || f.done || f.reclaimable || f.all
+}
+
+// lists tells parked items from cancelled ones, which the board stores in the same state.
+func (f *claimsFlags) lists(l *boardpb.Lease) bool {
+	switch l.Status() {
+	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+		return f.cancelled || f.all
+	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
+		return f.parked || !f.cancelled
+	}
+	return true
+}
+
 func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f claimsFlags) error {
 	empty := "nothing is claimed"
 	switch {
-	case f.free, f.parked, f.done, f.reclaimable, f.all:
+	case f.byStatus():
 		empty = "no such items"
 	case pattern != "":
 		empty += "; --free and --done show the other items"
@@ -124,9 +145,9 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 		}
 	}
 	for _, q := range f.queries(pattern, me) {
-		for q.After = ""; !more || counting; {
+		for passedOver := false; !more || counting; {
 			q.Limit = min(f.limit-uint32(len(rows)), 999) + 1 // one beyond the limit shows whether there are more
-			if counting {
+			if counting || passedOver {
 				q.Limit = cli.ListPage
 			}
 			answer, read, err := b.Leases(ctx, q, a.remote.Reading())
@@ -135,6 +156,10 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 			}
 			rev = max(rev, read.Rev)
 			for _, row := range answer.GetLeases() {
+				if !f.lists(row.GetLease()) {
+					passedOver = true
+					continue
+				}
 				counts[row.GetLease().Status().Word()]++
 				if more = len(rows) == int(f.limit); more {
 					continue
@@ -156,7 +181,7 @@ func (a *app) claims(ctx context.Context, b *client.Board, pattern string, f cla
 	if f.watch && !a.console.Out.Machine() && a.console.StdoutTerminal {
 		_, _ = fmt.Fprint(a.console.Stdout, "\x1b[H\x1b[2J") // a screen of its own each second
 	}
-	if !a.console.Out.Machine() && !f.free && !f.parked && !f.done && !f.reclaimable && !f.all {
+	if !a.console.Out.Machine() && !f.byStatus() {
 		defer a.mentionUnclaimed(ctx, b, pattern)
 	}
 	if err := a.console.Out.Print(view); err != nil || !counting || len(counts) == 0 {
@@ -179,10 +204,15 @@ func countsLine(counts map[string]int) string {
 func (a *app) mentionUnclaimed(ctx context.Context, b *client.Board, pattern string) {
 	answer, _, err := b.Queue(ctx, cmp.Or(pattern, "**"), a.remote.Reading())
 	n := answer.GetCounts()
-	if err != nil || n.GetReady()+n.GetDelayed()+n.GetBlocked() == 0 {
+	if err != nil {
 		return
 	}
-	a.console.Warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
+	if n.GetReady()+n.GetDelayed()+n.GetBlocked() > 0 {
+		a.console.Warn("unclaimed items: %d free, %d delayed, %d blocked; --free lists them", n.Ready, n.Delayed, n.Blocked)
+	}
+	if n.GetCancelled() > 0 {
+		a.console.Warn("cancelled items: %d; --cancelled lists them", n.Cancelled)
+	}
 }
 
 // partialNote names the newest partial work on an unfinished item, or is "".
@@ -204,6 +234,9 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	l := row.GetLease()
 	word, left, note := render.Cell{Text: jsonform.LeaseWord(l)}, render.Cell{}, ""
 	holder, loop, age := l.GetOwner(), l.GetLoop(), int64(0)
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED {
+		word.Text = l.Status().Word()
+	}
 	switch word.Text {
 	case "held":
 		left.Text, age = render.Duration(row.GetExpiresInMs()), now-l.GetAcquiredTMs()
@@ -244,9 +277,7 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
 		note = strings.TrimSuffix(fmt.Sprintf("priority %d; %s", p, note), "; ")
 	}
-	if partial := partialNote(l); partial != "" {
-		note = strings.TrimPrefix(note+"; "+partial, "; ")
-	}
+	note = joinNotes(note, steeringNote(row, now), partialNote(l))
 	ageText := ""
 	if age > 0 || word.Text == "held" {
 		ageText = render.Duration(max(age, 0))
@@ -261,7 +292,45 @@ func waitNote(row *wirepb.LeaseRow, now int64) string {
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED: // older nodes do not send the time
 		return "free in " + render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now)))
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		return "needs " + board.SomeOf(row.GetBlockedBy(), uint64(l.GetUnmet()))
+		return blockedNote(row)
 	}
 	return ""
+}
+
+// blockedNote names the items that must be done first, and those that must have ended first.
+func blockedNote(row *wirepb.LeaseRow) string {
+	l, needs, after := row.GetLease(), "", ""
+	// BlockedBy has the needs first, and may have no room left for the rest.
+	named := row.GetBlockedBy()
+	unmet := min(int(l.GetUnmet()), len(named))
+	if l.GetUnmet() > 0 {
+		needs = "needs " + board.SomeOf(named[:unmet], uint64(l.GetUnmet()))
+	}
+	if awaited := named[unmet:]; len(awaited) > 0 {
+		after = "after " + strings.Join(awaited, ", ")
+	} else if l.GetAwaiting() {
+		after = "after " + board.SomeOf(l.GetAfter(), uint64(len(l.GetAfter())))
+	}
+	return joinNotes(needs, after)
+}
+
+// steeringNote says what a rule, an assignment, a time limit or a retry means for an item that has not ended.
+func steeringNote(row *wirepb.LeaseRow, now int64) string {
+	l := row.GetLease()
+	if s := l.Status(); s == boardpb.ItemStatus_ITEM_STATUS_DONE || s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED {
+		return ""
+	}
+	notes := []string{heldBackText(row.GetHeldBack(), row.GetRule())}
+	if l.GetAssignee() != "" {
+		notes = append(notes, "for "+l.GetAssignee())
+	}
+	if limit := l.GetTimeLimitMs(); limit > 0 && l.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD {
+		left := max(0, l.GetAcquiredTMs()+limit-now)
+		notes = append(notes, fmt.Sprintf("time limit %s, %s left", render.Duration(limit), render.Duration(left)))
+	}
+	return joinNotes(append(notes, retriedText(l.GetRetried()))...)
+}
+
+func joinNotes(notes ...string) string {
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; ")
 }

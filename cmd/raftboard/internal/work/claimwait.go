@@ -66,7 +66,8 @@ func (c *claimant) claim(ctx context.Context, wait time.Duration) (r *boardpb.Re
 		loop = c.b.AttachLoop(loop.ID())
 		defer c.withdraw(ctx, loop)
 	}
-	opts := client.ClaimOptions{Duration: f.ttl, Takeover: f.takeover, After: f.after, Wait: wait, MaxAttempts: f.maxAttempts}
+	opts := client.ClaimOptions{Duration: f.ttl, Takeover: f.takeover, After: f.after, Wait: wait, MaxAttempts: f.maxAttempts,
+		TimeLimit: f.timeLimit}
 	switch {
 	case f.next != "":
 		_, r, err = loop.ClaimNext(ctx, cli.AsPattern(f.next), opts)

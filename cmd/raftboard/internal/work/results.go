@@ -48,9 +48,9 @@ func (f resultFlags) check(form render.Form) error {
 func (a *app) resultsCommand() *cobra.Command {
 	var f resultFlags
 	c := cli.Leaf(cli.Verb{Use: "results PATTERN", Short: "Print the finished items with their inputs and results",
-		Long: `Standard error counts the items that are unfinished or were removed. With -o csv, each field of the
-results gets a column, and text that a spreadsheet would run as a formula gets a leading apostrophe.
-If --follow finds an item already removed, it prints it as gone and exits with 1.`,
+		Long: `Standard error counts the items that are unfinished, cancelled or removed. With -o csv, each field
+of the results gets a column, and text that a spreadsheet would run as a formula gets a leading
+apostrophe. If --follow finds an item already removed, it prints it as gone and exits with 1.`,
 		Example: `raftboard results 'claims/*'
 raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 		Args: cobra.ExactArgs(1),
@@ -69,11 +69,11 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 		}})
 	fs := c.Flags()
 	fs.StringVar(&f.order, "order", orderByKey, "the order of the items: key or posted")
-	fs.BoolVar(&f.all, "all", false, "also print unfinished items, with their status and reason")
+	fs.BoolVar(&f.all, "all", false, "also print unfinished and cancelled items, with their status and reason")
 	fs.BoolVar(&f.inputColumns, "input-columns", false, "in CSV, give each field of the inputs a column")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
 	fs.BoolVar(&f.follow, "follow", false, "keep running, and print each item as it finishes")
-	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, exit once no item can still finish")
+	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, exit once no item can still finish and the queue is not open")
 	fs.UintVar(&f.count, "count", 0, "with --follow, exit after this many items")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -107,6 +107,8 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 		spool.sortByPosting()
 	}
 	summary := append(jsonform.Obj("not_done", notDone), jsonform.Removed(totals.removed)...)
+	summary.AddSet("cancelled", queue.GetCounts().GetCancelled())
+	summary.AddSet("open", queue.GetOpen())
 	if err := a.printSpooled(spool, rows, render.From(summary)); err != nil {
 		return err
 	}
@@ -120,6 +122,9 @@ func (a *app) results(ctx context.Context, b *client.Board, pattern string, f re
 		a.console.Warn("%d done, %d not done (%s)", totals.done, notDone, statuses)
 	case totals.done == 0 && !removed:
 		a.console.Warn("no item matches %s", pattern)
+	}
+	if queue.GetOpen() {
+		a.console.Warn("the queue is open, so more items are coming")
 	}
 	return nil
 }
@@ -193,10 +198,14 @@ func isDone(item *wirepb.ItemResult) bool {
 
 // reasonOf says why an item is not done.
 func reasonOf(item *wirepb.ItemResult) string {
-	if item.Reason == "" && len(item.BlockedBy) > 0 {
-		return "needs " + strings.Join(item.BlockedBy, ", ")
+	switch blockers := strings.Join(item.BlockedBy, ", "); {
+	case item.Reason != "" || blockers == "":
+		return item.Reason
+	case strings.Contains(blockers, "*"): // an item comes after a pattern, and does not need its items to succeed
+		return "waits for " + blockers
+	default:
+		return "needs " + blockers
 	}
-	return item.Reason
 }
 
 // resultRows prints results in every form but CSV.

@@ -26,13 +26,21 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		show = sheet.print
 	}
 	onBoard := 0 // counted first, because an item that is removed later is still printed
-	if f.count > 0 {
+	if f.count > 0 || f.untilEmpty {
 		queue, _, err := b.Queue(ctx, pattern, a.remote.Reading())
 		if err != nil {
 			return cli.Refused(err)
 		}
 		notDone, _ := jsonform.Unfinished(queue.GetCounts())
-		onBoard = int(notDone) + int(queue.GetCounts().GetDone())
+		cancelled := int(queue.GetCounts().GetCancelled())
+		onBoard = int(notDone) - cancelled + int(queue.GetCounts().GetDone())
+		if cancelled > 0 && uint(onBoard) < f.count && !f.untilEmpty {
+			a.console.Warn("warning: cancelled items do not count, and the board has %s besides, so --count %d is not reached unless more are "+
+				"posted or retried; --until-empty ends once no item can still finish", cli.CountOf(onBoard, "matching item"), f.count)
+		}
+		if f.untilEmpty && queue.GetOpen() {
+			a.console.Warn("%s", a.openText(queue))
+		}
 	}
 	opts := client.FollowOptions{UntilEmpty: f.untilEmpty, Listed: func(removed *wirepb.RemovedCount) {
 		if a.warnRemoved(removed) && uint(onBoard) < f.count {

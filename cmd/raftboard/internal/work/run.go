@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/nextstep"
 )
@@ -40,8 +41,9 @@ doubling up to 5m. run exits with CMD's code, with 4 if the key is held or done,
 there is nothing to claim. So --claim works as a lock only once: to take turns at a key, use
 "raftboard claim KEY --wait 5m" and "raftboard release".
 
-If run is interrupted or killed, it stops CMD and releases the item. If it loses the lease or its
-token is revoked, it sends SIGTERM to CMD's process group, SIGKILL 10s later, and exits with 4.
+If run is interrupted or killed, it stops CMD and releases the item. If the item is cancelled, the
+time limit is over, the lease is lost or the token is revoked, run sends SIGTERM to CMD's process
+group, SIGKILL 10s later, and exits with 4.
 
 Unlike work, run neither puts the item on stdin nor stores stdout. CMD reads its item with
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
@@ -55,6 +57,9 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if (f.claim == "") == (f.next == "") {
 				return exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}"), "run needs either --claim KEY or --next PATTERN")
 			}
+			if err := checkTimeLimit(c.Flags(), f.timeLimit); err != nil {
+				return err
+			}
 			path, err := exec.LookPath(args[0])
 			if err != nil {
 				return exitcode.Usagef("", "%v", err)
@@ -66,7 +71,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().DurationVar(&f.ttl, "ttl", 0, "how long the lease outlasts its last renewal (default: the namespace's lease time)")
 	c.Flags().BoolVar(&f.takeover, "takeover", false, "take the lease even if another loop of yours holds it")
 	f.declareWait(c.Flags())
-	f.declareLimit(c.Flags())
+	f.declareLimits(c.Flags())
 	c.Flags().StringVar(&f.result, "result", "", "store this JSON `FILE`, which CMD writes, as the result; one that is too large parks the item")
 	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
@@ -104,7 +109,7 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 		return fmt.Errorf("the lease of %s was over before the command could start", r.GetKey())
 	}
 	a.console.Warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.loop.ID())
-	if before := previousText(r); before != "" {
+	if before := steeredText(r) + previousText(r); before != "" {
 		a.console.Warn("%s", strings.TrimSpace(before))
 	}
 	a.mentionUnposted(r)
@@ -138,7 +143,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	case err == nil:
 		return a.finish(f, lease, nil)
 	case errors.Is(err, client.ErrLost):
-		return a.leaseLost(lease)
+		return a.finish(f, lease, err)
 	case errors.Is(err, context.Canceled), signalledWithUs(ctx, err):
 		if err := a.finish(f, lease, client.ErrStopWork); err != nil {
 			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
@@ -154,6 +159,8 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 }
 
+const commandStopped = "; the command was stopped"
+
 // leaseLost explains why a command was stopped.
 func (a *app) leaseLost(lease *client.Lease) error {
 	e := lease.Ended()
@@ -162,7 +169,7 @@ func (a *app) leaseLost(lease *client.Lease) error {
 		why = e.Refused.Message
 	}
 	return &exitcode.Error{Status: exitcode.State,
-		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s; the command was stopped", lease.Key(), lease.Generation(), why),
+		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s", lease.Key(), lease.Generation(), why) + commandStopped,
 		Hint: a.console.Hint("{claims $key}", lease.Key())}
 }
 
@@ -185,6 +192,9 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
 	outcome, r, err := lease.Finish(ctx, done, failure, pause)
+	if overruled := a.overruled(ctx, f, lease, outcome, errors.Is(failure, client.ErrLost)); overruled != nil {
+		return overruled
+	}
 	if r == nil && err == nil {
 		err = a.leaseLost(lease)
 	}
@@ -197,6 +207,31 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 		a.console.Warn("to get it done, %s", step)
 	}
 	return err
+}
+
+// overruled explains an attempt whose command's exit status did not count. For any other it returns nil.
+func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, outcome client.AttemptOutcome, stopped bool) error {
+	key, text := lease.Key(), ""
+	switch {
+	case outcome == client.AttemptCancelled:
+		item, _, _ := lease.Loop().Board().Get(ctx, key, client.ReadOptions{}) // the line is true without the reason too
+		text = key + " was cancelled"
+		if l := item.GetLease(); l.GetCancelled() {
+			text = key + " was " + render.Safe(l.GetReason())
+		}
+	case outcome == client.AttemptPostponed:
+		text = "the command postponed " + key + ", which used no attempt"
+	case lease.Ended().Cause != boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		return nil
+	case outcome == client.AttemptParked:
+		text = fmt.Sprintf("%s exceeded its time limit of %v on its last attempt, and is parked", key, f.timeLimit)
+	default:
+		text = fmt.Sprintf("%s exceeded its time limit of %v, so this attempt failed", key, f.timeLimit)
+	}
+	if stopped {
+		text += commandStopped
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: text, Hint: a.console.Hint("{why $key}", key)}
 }
 
 func tooLarge(err error) bool {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
@@ -42,13 +43,15 @@ type claimFlags struct {
 	wait     time.Duration
 
 	maxAttempts uint32
+	timeLimit   time.Duration
 }
 
 func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.wait, "wait", 0, "wait in line this long, at most 10m, for the key or an item (default: do not wait)")
 }
 
-func (f *claimFlags) declareLimit(flags *pflag.FlagSet) {
+func (f *claimFlags) declareLimits(flags *pflag.FlagSet) {
+	declareTimeLimit(flags, &f.timeLimit)
 	flags.Uint32Var(&f.maxAttempts, "max-attempts", 0,
 		"park the item once this many attempts have not completed it (default: the namespace's limit, if any)")
 }
@@ -74,6 +77,9 @@ raftboard claim --next 'claims/*'`,
 				return exitcode.Usagef(a.console.Hint("{claim KEY}, or {claim-next 'claims/*'}"),
 					"claim needs either KEYs or --next PATTERN")
 			}
+			if err := checkTimeLimit(c.Flags(), f.timeLimit); err != nil {
+				return err
+			}
 			return a.claim(ctx, args, f)
 		}})
 	c.Flags().StringVar(&f.next, "next", "", "claim the next ready item of this pattern: by priority, then in queue order")
@@ -81,7 +87,7 @@ raftboard claim --next 'claims/*'`,
 	c.Flags().BoolVar(&f.takeover, "takeover", false, "take the lease even if another loop of yours holds it")
 	c.Flags().Uint64Var(&f.after, "after", 0, "with --next, skip the items up to this queue position")
 	f.declareWait(c.Flags())
-	f.declareLimit(c.Flags())
+	f.declareLimits(c.Flags())
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
@@ -153,7 +159,7 @@ func claimedText(r *boardpb.Result) string {
 	if r.GetRenewed() {
 		text += "  renewed"
 	}
-	text += previousText(r)
+	text += steeredText(r) + previousText(r)
 	for _, need := range r.GetNeeds() {
 		switch text += "\nneeds: " + need.GetKey(); {
 		case need.GetPurged():
@@ -219,24 +225,39 @@ func (a *app) releaseCommand() *cobra.Command {
 	var lease cli.LeaseFlags
 	var force bool
 	var reason string
-	c := cli.Leaf(cli.Verb{Use: "release KEY", Short: "Give a claimed item back unfinished",
-		Long: `After --force, the board refuses whatever the old holder still sends. With --gen, --force frees the
+	var retryAfter time.Duration
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "release KEY", Short: "Give a claimed item back unfinished",
+		Long: `--retry-after postpones the item without using an attempt, which is the answer to a provider's 429.
+Inside a command of work or run, KEY defaults to the command's item.
+
+After --force, the board refuses whatever the old holder still sends. With --gen, --force frees the
 lease only if it still has that generation.`,
 		Example: `LOOP=$(raftboard claim claims/lint -o 'template={{.loop}}')
 raftboard release claims/lint --loop $LOOP`,
-		Args: cobra.ExactArgs(1),
+		Args: keyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			if force {
-				op := &boardpb.ForceRelease{Key: args[0], Reason: reason, IfGeneration: lease.Given()}
-				return a.lease(ctx, "released by force", args[0], &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
+			key, postpones := keyOf(args), c.Flags().Changed("retry-after")
+			switch {
+			case postpones && force:
+				return exitcode.Usagef("leave out one of them", "--force and --retry-after exclude each other")
+			case postpones && (retryAfter <= 0 || retryAfter > client.MaxRetryAfter):
+				return exitcode.Usagef("--retry-after 30s", "--retry-after %v is not between 1ms and 24h", retryAfter)
+			case force:
+				op := &boardpb.ForceRelease{Key: key, Reason: reason, IfGeneration: lease.Given()}
+				return a.lease(ctx, "released by force", key, &boardpb.Command{Op: &boardpb.Command_ForceRelease{ForceRelease: op}})
 			}
 			if reason != "" {
 				return exitcode.Usagef(a.console.Hint("{fail KEY --reason …}"), "--reason goes with --force only")
 			}
-			return a.lease(ctx, "released", args[0],
-				&boardpb.Command{Op: &boardpb.Command_Release{Release: &boardpb.Release{Key: args[0], Generation: lease.Of(args[0])}}})
+			did, op := "released", &boardpb.Release{Key: key, Generation: lease.Of(key), RetryAfterMs: retryAfter.Milliseconds()}
+			if postpones {
+				did = "postponed"
+			}
+			return a.lease(ctx, did, key, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 		}})
 	lease.Declare(c.Flags())
+	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "keep the item from being claimed for this long, and do not count the attempt")
 	c.Flags().BoolVar(&force, "force", false, "free the lease whoever holds it; needs the operator role")
 	c.Flags().StringVar(&reason, "reason", "", "with --force, record this reason in the feed")
 	c.ValidArgsFunction = a.completer.Claims
@@ -249,12 +270,14 @@ func (a *app) completeCommand() *cobra.Command {
 	var text bool
 	var cites []string
 	c := cli.Leaf(cli.Verb{Use: "complete KEY", Short: "Finish a claimed item and store its result",
-		Long: `Nobody can claim a finished item until it is reopened.`,
+		Long: `Nobody can claim a finished item until it is reopened. Inside a command of work or run, KEY
+defaults to the command's item.`,
 		Example: `LOOP=$(raftboard claim claims/test -o 'template={{.loop}}')
 raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
-		Args: cobra.ExactArgs(1),
+		Args: keyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			op := &boardpb.Complete{Key: args[0], Generation: lease.Of(args[0]), ResultsKey: resultsKey, Cites: cites}
+			key := keyOf(args)
+			op := &boardpb.Complete{Key: key, Generation: lease.Of(key), ResultsKey: resultsKey, Cites: cites}
 			if result != "" {
 				v := cli.ValueFlags{Text: text, Field: "result"}
 				raw, err := v.Read(a.console.In, []string{result})
@@ -263,7 +286,7 @@ raftboard complete claims/test --loop $LOOP --result '{"ok":true}'`,
 				}
 				op.Result = raw
 			}
-			return a.lease(ctx, "completed", args[0], &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
+			return a.lease(ctx, "completed", key, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
 		}})
 	lease.Declare(c.Flags())
 	cli.CiteFlag(c.Flags(), &cites)
@@ -281,24 +304,26 @@ func (a *app) failCommand() *cobra.Command {
 	var retryAfter time.Duration
 	var park bool
 	c := cli.Leaf(cli.Verb{Use: "fail KEY", Short: "Give a claimed item back as failed, to retry later or to park",
+		Long: `The attempt counts; "raftboard release --retry-after" postpones an item without using one.
+Inside a command of work or run, KEY defaults to the command's item.`,
 		Example: `LOOP=$(raftboard claim claims/fetch -o 'template={{.loop}}')
-raftboard fail claims/fetch --loop $LOOP --reason "rate limit" --retry-after 5m`,
-		Args: cobra.ExactArgs(1),
+raftboard fail claims/fetch --loop $LOOP --reason "timeout" --retry-after 5m`,
+		Args: keyOrOwnItem,
 		Run: func(ctx context.Context, args []string) error {
-			did := "failed"
+			did, key := "failed", keyOf(args)
 			if park {
 				if retryAfter != 0 {
 					return exitcode.Usagef("leave out one of them", "--park and --retry-after exclude each other")
 				}
 				did = "parked"
 			}
-			return a.lease(ctx, did, args[0], &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: args[0],
-				Generation: lease.Of(args[0]), Reason: reason, RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
+			return a.lease(ctx, did, key, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: &boardpb.Fail{Key: key,
+				Generation: lease.Of(key), Reason: reason, RetryAfterMs: retryAfter.Milliseconds(), Park: park}}})
 		}})
 	lease.Declare(c.Flags())
 	c.Flags().StringVar(&reason, "reason", "", "tell whoever claims the item next why it failed")
 	c.Flags().DurationVar(&retryAfter, "retry-after", 0, "keep the item from being claimed for this long (default: it is ready at once)")
-	c.Flags().BoolVar(&park, "park", false, "take the item out of the queue until it is unparked")
+	c.Flags().BoolVar(&park, "park", false, "take the item out of the queue until it is retried")
 	c.ValidArgsFunction = a.completer.Claims
 	return c
 }
@@ -331,6 +356,21 @@ func (a *app) unparkCommand() *cobra.Command {
 		}})
 	c.ValidArgsFunction = a.completer.Claims
 	return c
+}
+
+// keyOrOwnItem wants one key, which a command of work or run may leave out.
+func keyOrOwnItem(c *cobra.Command, args []string) error {
+	if len(args) == 0 && keyOf(args) != "" {
+		return nil
+	}
+	return cobra.ExactArgs(1)(c, args)
+}
+
+func keyOf(args []string) string {
+	if len(args) == 0 {
+		return cli.Getenv("RAFTBOARD_KEY")
+	}
+	return args[0]
 }
 
 // lease sends a command about one leased key and prints its answer.

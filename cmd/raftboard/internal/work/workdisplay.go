@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 )
 
 // logEvery is how often progress, or the same kind of warning, gets a line in a log.
@@ -26,14 +28,17 @@ const logEvery = 10 * time.Second
 
 // workDisplay is what raftboard work prints. On a terminal, a status line stays below the messages.
 type workDisplay struct {
-	a *app
+	a          *app
+	untilEmpty bool
+	stopped    sync.Map // the keys whose commands were stopped for a cancel or a time limit, until their attempts are shown
 
-	mu       sync.Mutex
-	latest   client.WorkProgress
-	status   string // the line that the terminal shows
-	logged   string // the counts that the log got last
-	loggedAt time.Time
-	warnedAt map[boardpb.Code]time.Time
+	mu        sync.Mutex
+	latest    client.WorkProgress
+	status    string // the line that the terminal shows
+	logged    string // the counts that the log got last
+	loggedAt  time.Time
+	warnedAt  map[boardpb.Code]time.Time
+	explained map[string]bool // the reasons for waiting that were given
 }
 
 // say prints one message.
@@ -56,12 +61,16 @@ func (d *workDisplay) draw(lines, status string) {
 }
 
 func (d *workDisplay) attempt(at client.Attempt) {
+	_, stopped := d.stopped.LoadAndDelete(at.Key)
 	if at.Outcome == client.AttemptDone && !d.a.g.Verbose {
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
 	if at.Err != nil {
 		text += ": " + cli.Plain(at.Err.Error())
+	}
+	if stopped {
+		text += commandStopped
 	}
 	d.say(text)
 }
@@ -81,6 +90,7 @@ func (d *workDisplay) progress(p client.WorkProgress) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.latest = p
+	d.explainWaiting(p)
 	counts := workCounts(p)
 	line := fmt.Sprintf("%s  running %d  %s", counts, p.Running, rateText(p))
 	switch {
@@ -94,6 +104,40 @@ func (d *workDisplay) progress(p client.WorkProgress) {
 			d.logged, d.loggedAt = counts, time.Now()
 			d.draw(line+"\n", "")
 		}
+	}
+}
+
+// explainWaiting says once why the worker has nothing to do. A limit comes and goes all the time, but each new pause is news.
+func (d *workDisplay) explainWaiting(p client.WorkProgress) {
+	if p.Queue == nil {
+		return
+	}
+	if d.explained == nil {
+		d.explained = map[string]bool{}
+	}
+	once := func(reason, text string) {
+		if !d.explained[reason] {
+			d.explained[reason] = true
+			d.draw(render.Safe(text)+"\n", d.status)
+		}
+	}
+	paused := map[string]bool{}
+	for _, row := range p.Queue.GetRules() {
+		rule, cause := row.GetRule(), row.GetHoldsBack()
+		text := "waiting: " + heldBackText(cause, rule.GetPattern())
+		paused[text] = rule.GetPaused()
+		switch {
+		case cause == "" || p.Queue.GetCounts().GetReady() == 0:
+		case rule.GetPaused():
+			once(text, text+d.a.console.Hint("; to end that: {queue-resume $pattern}", rule.GetPattern()))
+		default:
+			once(text, text+d.a.console.Hint("; {queue-list} shows it"))
+		}
+	}
+	maps.DeleteFunc(d.explained, func(reason string, _ bool) bool { return strings.HasSuffix(reason, " is paused") && !paused[reason] })
+	// A last step is blocked for as long as the queue is open, so it does not count as something to do.
+	if n := p.Queue.GetCounts(); d.untilEmpty && p.Queue.GetOpen() && p.Running == 0 && p.Left() <= n.GetBlocked() {
+		once("open", d.a.openText(p.Queue))
 	}
 }
 
@@ -111,6 +155,9 @@ func workCounts(p client.WorkProgress) string {
 	add("delayed", p.Queue.GetCounts().GetDelayed())
 	add("blocked", p.Queue.GetCounts().GetBlocked())
 	add("parked", p.Queue.GetCounts().GetParked())
+	add("cancelled", p.Queue.GetCounts().GetCancelled())
+	add("for others", p.Queue.GetForOthers())
+	add("postponed", p.Postponed)
 	add("given back", p.GivenBack)
 	add("lost", p.Lost)
 	return text
@@ -157,26 +204,22 @@ func (d *workDisplay) finish(err error) error {
 	}
 	o := render.Obj("outcome", outcome, "done", p.Done, "failed", p.Failed, "given_back", p.GivenBack, "lost", p.Lost,
 		"elapsed_ms", p.Elapsed.Milliseconds(), "per_second", math.Round(donePerSecond(p)*1e4)/1e4)
+	var steering jsonform.Object
+	steering.AddSet("postponed", p.Postponed)
+	steering.AddSet("cancelled_attempts", p.Cancelled)
+	steering.AddSet("cancelled", p.Queue.GetCounts().GetCancelled())
+	steering.AddSet("for_others", p.Queue.GetForOthers())
+	steering.AddSet("open", p.Queue.GetOpen())
 	if p.Queue != nil {
 		parked := []render.Object{}
 		for _, item := range p.Queue.GetParked() {
-			parked = append(parked, render.Obj("key", item.GetKey(), "reason", item.GetReason()))
+			cause := render.Obj("key", item.GetKey(), "reason", stuckReason(item))
+			if item.Status() != boardpb.ItemStatus_ITEM_STATUS_PARKED {
+				cause = append(cause, render.Obj("status", item.Status().Word())...)
+			}
+			parked = append(parked, cause)
 		}
 		o = append(o, render.Obj("left", p.Left(), "parked", p.Queue.GetCounts().GetParked(), "stuck", p.Queue.GetStuck(), "first_parked", parked)...)
 	}
-	return errors.Join(err, d.a.console.Out.Print(render.View{Object: o, Text: text}))
-}
-
-func (a *app) explainStuck(e *client.StuckError) error {
-	var text strings.Builder
-	fmt.Fprintf(&text, "the remaining items of %s cannot succeed: %d parked, %d blocked by a parked item", e.Pattern, e.Parked, e.Stuck)
-	for _, item := range e.Causes {
-		fmt.Fprintf(&text, "\n  %s: %s", item.GetKey(), render.Safe(item.GetReason()))
-	}
-	key := "KEY"
-	if len(e.Causes) == 1 {
-		key = e.Causes[0].GetKey()
-	}
-	return &exitcode.Error{Status: exitcode.State, Msg: text.String(),
-		Hint: a.console.Hint("fix the cause, run {unpark $key}, and start work again; {claims-parked} lists all parked items", key)}
+	return errors.Join(err, d.a.console.Out.Print(render.View{Object: append(o, render.From(steering)...), Text: text}))
 }

@@ -36,17 +36,21 @@ func (a *app) workerCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "work PATTERN -- CMD…", Short: "Run a command for each item of a queue",
 		Long: `CMD reads the item on stdin: a JSON string as plain text, anything else as a line of JSON. If CMD
 exits with 0, its stdout is the result; one that is too large parks the item. Otherwise the item is
-retried, and after its last attempt it is parked: set aside until "raftboard unpark".
+retried, and after its last attempt it is parked: set aside until "raftboard retry". If CMD runs
+"raftboard release --retry-after 30s", the item comes back later without using an attempt.
+CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
 
 The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
-items. With --until-empty, work exits with 0 when all items are done, and with 4 when only parked
-items and those that need them remain.
+items. With --until-empty, work exits with 0 when all items are done or cancelled, and with 4 when
+only parked and stuck items remain. It keeps waiting while the queue is open.
 
 raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets:
   RAFTBOARD_KEY, RAFTBOARD_ATTEMPT       the item's key, and the number of this attempt
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
-  RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference`,
+  RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
+  RAFTBOARD_NOTE                         the note of whoever retried the item
+  RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back`,
 		Example: `raftboard post claims/greet hello --text
 raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 		Args: cobra.ArbitraryArgs,
@@ -60,6 +64,9 @@ raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 				return exitcode.Usagef("--retry-after 1ms retries at once", "--retry-after %v is not between 1ms and 24h", opts.RetryAfter)
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
+			}
+			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
+				return err
 			}
 			path, err := exec.LookPath(args[1])
 			if err != nil {
@@ -81,11 +88,12 @@ raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 			return a.work(ctx, b, opts, &runner)
 		}})
 	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "run this many commands at once")
-	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit once no item can still succeed (default: wait for more)")
+	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit once no item can still succeed and the queue is not open (default: wait for more)")
 	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0,
 		"park an item after this many attempts; 0 leaves that to the namespace (default: the namespace's max_attempts, or 3)")
 	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "wait this long before retrying a failed item (default: 1s, doubling up to 5m)")
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
+	declareTimeLimit(c.Flags(), &opts.TimeLimit)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
 	return c
 }
@@ -113,7 +121,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	}
 	defer stopGuard()
 	runner.Guard = guard
-	display, urls := &workDisplay{a: a}, a.urlsToFind()
+	display, urls := &workDisplay{a: a, untilEmpty: opts.UntilEmpty}, a.urlsToFind()
 	aborted, stopSignals := watchWorkerSignals(display.say)
 	defer stopSignals()
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
@@ -149,6 +157,8 @@ func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runne
 	defer cleanUp()
 	result, err := runner.Run(ctx, input, env, func(line string) { display.say("[" + lease.Key() + "] " + line) })
 	switch {
+	case errors.Is(err, client.ErrItemCancelled), errors.Is(err, client.ErrTimeLimit):
+		display.stopped.Store(lease.Key(), true)
 	case errors.Is(err, client.ErrLost):
 		err = a.leaseLost(lease)
 	case errors.Is(err, job.ErrTooLarge):

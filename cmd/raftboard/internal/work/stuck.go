@@ -1,0 +1,57 @@
+package work
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+)
+
+// explainStuck names the items that keep a queue from finishing, and the next step for each kind of them.
+func (a *app) explainStuck(e *client.StuckError) error {
+	var causes strings.Builder
+	keys := map[boardpb.ItemStatus][]string{}
+	for _, item := range e.Causes {
+		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
+		fmt.Fprintf(&causes, "\n  %s: %s", item.GetKey(), render.Safe(stuckReason(item)))
+	}
+	var steps []string
+	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
+	switch {
+	case len(parked) == 1 && e.Parked <= 1:
+		steps = append(steps, a.console.Hint("fix the cause, run {unpark $key}, and start work again; {claims-parked} lists all parked items", parked[0]))
+	case len(parked) > 0 || e.Parked > 0:
+		pattern := e.Pattern
+		if slices.ContainsFunc(parked, func(key string) bool { return !matches(e.Pattern, key) }) { // a prerequisite from another queue
+			pattern = "PATTERN"
+		}
+		steps = append(steps, a.console.Hint("fix the cause, run {retry $pattern}, and start work again; {claims-parked} lists all parked items", pattern))
+	}
+	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
+		key := "KEY" // the worker's pattern would also reach items that were cancelled for good
+		if len(cancelled) == 1 {
+			key = cancelled[0]
+		}
+		steps = append(steps, a.console.Hint("to bring a cancelled item back: {retry-cancelled $key}; to give up those that need it: {cancel-dependents $key}", key))
+	}
+	if blocked := keys[boardpb.ItemStatus_ITEM_STATUS_BLOCKED]; len(blocked) > 0 {
+		steps = append(steps, a.console.Hint("{why $key} shows the pattern that has no item yet", blocked[0]))
+	}
+	stuck := "blocked by a parked item"
+	if len(parked) < len(e.Causes) {
+		stuck = "stuck"
+	}
+	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(steps, "; "),
+		Msg: fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, &causes)}
+}
+
+func stuckReason(item *boardpb.Lease) string {
+	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		return "it comes after a pattern that no item has matched"
+	}
+	return item.GetReason()
+}
