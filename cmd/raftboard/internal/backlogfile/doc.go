@@ -3,7 +3,7 @@
 // Read unpacks the bytes (unpack.go), decodes them (text.go), chooses the format (format.go) and splits
 // the text into rows: CSV and TSV (csv.go, header.go, table.go), JSON (json.go) or plain lines. A sheet of a
 // workbook (workbook.go) is read as a table too. Read then gives each row a key from a template
-// (template.go), a priority and prerequisites (read.go).
+// (template.go), a priority and an assignee (read.go), and prerequisites (needs.go).
 //
 // The package does not talk to a board. An error names its line, and every guess that could change
 // the items is reported in File.Notes. Where a wrong guess would lose rows, the file is refused (ambiguous.go).

@@ -66,7 +66,7 @@ func (r *reader) neededID(line int, element part) (string, error) {
 	return "", errorAt(line, `list plain ids, or give each object a field "depends_on_id" or "id"`, "no field of the need %s is known to hold an id", quote(element.text))
 }
 
-// resolveNeeds replaces the ids in the items' needs with keys. It runs after the last row,
+// resolveNeeds replaces the ids in the items' needs and after with keys. It runs after the last row,
 // because a row may need a later one.
 func (r *reader) resolveNeeds() error {
 	// An id fills the key's only placeholder, unless the ids come from a column that the key does not use.
@@ -78,27 +78,63 @@ func (r *reader) resolveNeeds() error {
 	if r.looseLinks.rows > 0 {
 		r.noteLoss("links of the types related, discovered-from and parent-child block nothing, so they are not needs (%v)", r.looseLinks)
 	}
-	const hint = `list ids of rows or whole keys; the ids are the key's only column, or else the column "id"`
 	for i, item := range r.file.Items {
+		var err error
 		for j, id := range item.Needs {
-			key := id
-			switch rows := r.rowsByID[id]; {
-			case len(rows) > 1:
-				return errorAt(r.file.Lines[i], "list the whole key instead", "the row needs %s, which is the id of both line %d and line %d",
-					quote(id), r.file.Lines[rows[0]], r.file.Lines[rows[1]])
-			case len(rows) == 1:
-				key = r.file.Items[rows[0]].Key
-			case strings.Contains(id, "/"):
-			case fillsKey:
-				key = r.file.KeyOfID(id)
-			default:
-				return errorAt(r.file.Lines[i], hint, "the row needs %s, but no row has that id", quote(id))
+			if item.Needs[j], err = r.resolveID(r.file.Lines[i], "needs", id); err != nil {
+				return err
 			}
-			if why := state.CheckKey(key); why != "" {
-				return errorAt(r.file.Lines[i], hint, "the row needs %s, which is not a valid key: %s", quote(key), why)
+		}
+		for j, id := range item.After {
+			if strings.Contains(id, "*") {
+				item.After[j], err = r.resolvePattern(r.file.Lines[i], id)
+			} else {
+				item.After[j], err = r.resolveID(r.file.Lines[i], "comes after", id)
 			}
-			item.Needs[j] = key
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// resolveID returns the key that an id stands for. The verb says in an error how the row depends on it.
+func (r *reader) resolveID(line int, verb, id string) (string, error) {
+	const hint = `list ids of rows or whole keys; the ids are the key's only column, or else the column "id"`
+	key := id
+	switch rows := r.rowsByID[id]; {
+	case len(rows) > 1:
+		return "", errorAt(line, "list the whole key instead", "the row %s %s, which is the id of both line %d and line %d",
+			verb, quote(id), r.file.Lines[rows[0]], r.file.Lines[rows[1]])
+	case len(rows) == 1:
+		key = r.file.Items[rows[0]].Key
+	case strings.Contains(id, "/"):
+	case r.file.KeyOfID != nil:
+		key = r.file.KeyOfID(id)
+	default:
+		return "", errorAt(line, hint, "the row %s %s, but no row has that id", verb, quote(id))
+	}
+	if why := state.CheckKey(key); why != "" {
+		return "", errorAt(line, hint, "the row %s %s, which is not a valid key: %s", verb, quote(key), why)
+	}
+	return key, nil
+}
+
+// resolvePattern turns a pattern of ids, such as page-*, into one of keys. That works only where the id itself
+// stands in the key.
+func (r *reader) resolvePattern(line int, text string) (string, error) {
+	const hint = "write a pattern of whole keys, such as claims/page-*"
+	pattern := text
+	switch {
+	case strings.Contains(text, "/"):
+	case r.file.KeyOfID != nil && r.keyColumns[0] != nil && !r.opts.Key.hashes():
+		pattern = r.file.KeyOfID(text)
+	default:
+		return "", errorAt(line, hint, "the row comes after %s, but --key does not make the keys from the ids as they are", quote(text))
+	}
+	if _, why := state.ParsePattern(pattern); why != "" {
+		return "", errorAt(line, hint, "the row comes after %s, which is not a valid pattern: %s", quote(pattern), why)
+	}
+	return pattern, nil
 }

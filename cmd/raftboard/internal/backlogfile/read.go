@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // Options say how to read a file. Only Key is required.
@@ -24,6 +25,8 @@ type Options struct {
 	Key          Template
 	PriorityFrom string // a column
 	NeedsFrom    string // a column
+	AfterFrom    string // a column
+	AssigneeFrom string // a column
 }
 
 // File holds one item for each row, in the file's order.
@@ -55,15 +58,15 @@ type reader struct {
 	limits limits
 	file   File
 
-	names               []string  // the columns of the current row
-	columns             []*column // all of the following that are not nil
-	keyColumns          []*column // one for each placeholder; nil for a built-in
-	priority, needs, id *column
+	names                                []string  // the columns of the current row
+	columns                              []*column // all of the following that are not nil
+	keyColumns                           []*column // one for each placeholder; nil for a built-in
+	priority, needs, after, assignee, id *column
 
-	itemBytes             int64
-	rowByKey              map[string]int
-	rowsByID              map[string][]int
-	equalRows, looseLinks tally
+	itemBytes                          int64
+	rowByKey                           map[string]int
+	rowsByID                           map[string][]int
+	equalRows, looseLinks, foldedNames tally
 }
 
 func read(in io.Reader, opts Options, lim limits) (*File, error) {
@@ -75,7 +78,7 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	if err == nil && len(r.file.Items) > 0 {
 		err = r.checkColumns(0)
 	}
-	if err == nil && r.needs != nil {
+	if err == nil && r.id != nil {
 		err = r.resolveNeeds()
 	}
 	if err != nil {
@@ -83,6 +86,9 @@ func read(in io.Reader, opts Options, lim limits) (*File, error) {
 	}
 	if r.equalRows.rows > 0 {
 		r.noteLoss("rows that equal an earlier one get its key, so they are posted once (%v); {@row} in --key keeps them apart", r.equalRows)
+	}
+	if r.foldedNames.rows > 0 {
+		r.note("names have neither capitals nor a leading @, so a cell such as @Ann assigns its row to ann (%v)", r.foldedNames)
 	}
 	file := r.file // a copy, so that the reader's maps can be freed
 	return &file, nil
@@ -150,18 +156,22 @@ func newReader(opts Options, lim limits) *reader {
 			r.keyColumns[i] = r.use(p.name)
 		}
 	}
-	if opts.NeedsFrom != "" {
+	if opts.NeedsFrom != "" || opts.AfterFrom != "" {
 		if len(r.columns) == 1 {
 			r.id = r.columns[0]
 		} else {
 			r.id = r.use("id")
 			r.id.optional = true
 		}
-		r.needs = r.use(opts.NeedsFrom)
 	}
-	if opts.PriorityFrom != "" {
-		r.priority = r.use(opts.PriorityFrom)
+	useIfNamed := func(name string) *column {
+		if name == "" {
+			return nil
+		}
+		return r.use(name)
 	}
+	r.needs, r.after = useIfNamed(opts.NeedsFrom), useIfNamed(opts.AfterFrom)
+	r.priority, r.assignee = useIfNamed(opts.PriorityFrom), useIfNamed(opts.AssigneeFrom)
 	return r
 }
 
@@ -196,7 +206,13 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	if item.Needs, err = r.splitNeeds(line, r.needs.in(cells)); err != nil {
 		return err
 	}
-	if r.itemBytes += int64(len(value) + len(key)*(1+len(item.Needs))); r.itemBytes > r.limits.itemBytes {
+	if item.After, err = r.splitNeeds(line, r.after.in(cells)); err != nil {
+		return err
+	}
+	if item.Assignee, err = r.readAssignee(line, r.assignee.in(cells)); err != nil {
+		return err
+	}
+	if r.itemBytes += int64(len(value) + len(item.Assignee) + len(key)*(1+len(item.Needs)+len(item.After))); r.itemBytes > r.limits.itemBytes {
 		return errorAt(line, splitHint, "the items take more than %d bytes", r.limits.itemBytes)
 	}
 	if cell := r.priority.in(cells); cell != "" && !strings.EqualFold(cell, "NaN") { // an empty cell of a data frame
@@ -213,4 +229,20 @@ func (r *reader) add(line int, value []byte, cells []string) error {
 	}
 	r.file.Items, r.file.Lines = append(r.file.Items, item), append(r.file.Lines, line)
 	return nil
+}
+
+// readAssignee returns the name in a cell, or "" if anybody may claim the row.
+func (r *reader) readAssignee(line int, cell string) (string, error) {
+	if cell == "" || cell == "NaN" { // an empty cell of a data frame; Nan and nan are names
+		return "", nil
+	}
+	name := strings.ToLower(strings.TrimPrefix(cell, "@")) // as people and issue trackers write names
+	if why := state.CheckName(name); why != "" {
+		return "", errorAt(line, "write the one name that the worker has in its token or in --as; an empty cell takes --for, or lets anybody claim the row",
+			"the row is for %s, which is no name: %s", quote(cell), why)
+	}
+	if name != cell {
+		r.foldedNames.add(line)
+	}
+	return name, nil
 }

@@ -128,6 +128,16 @@ func goodFiles() []example {
 		{text: "id,p\na,0.0\nb,\n", opts: Options{PriorityFrom: "P"}, want: `2 c/a {"id":"a","p":"0.0"} p0 | 3 c/b {"id":"b","p":""}`},
 		{text: "id;after\na;b, x/y,\nb;['q']\n", opts: needs,
 			want: `2 c/a {"id":"a","after":"b, x/y,"} [c/b x/y] | 3 c/b {"id":"b","after":"['q']"} [c/q]`},
+		{text: "id,after,for\na,b,ann\n", want: `2 c/a {"id":"a","after":"b","for":"ann"}`},
+		{text: "id,n,then\na,b,\"p-*; x/**, b\"\nb,,\n", opts: Options{NeedsFrom: "n", AfterFrom: "then"},
+			want: `2 c/a {"id":"a","n":"b","then":"p-*; x/**, b"} [c/b] after [c/p-* x/** c/b] | 3 c/b {"id":"b","n":"","then":""}`},
+		{text: `{"id":8,"then":[7,"c/*"]}` + "\n" + `{"id":7,"then":null}`, key: "c/{@row}", opts: Options{AfterFrom: "then"},
+			want: `1 c/1 {"id":8,"then":[7,"c/*"]} after [c/2 c/*] | 2 c/2 {"id":7,"then":null}`},
+		{text: "id,who\na,nan\nb,NaN\nc, @Bo\n", opts: Options{AssigneeFrom: "who"},
+			want: `2 c/a {"id":"a","who":"nan"} for nan | 3 c/b {"id":"b","who":"NaN"} | 4 c/c {"id":"c","who":" @Bo"} for bo | ` +
+				`names have neither capitals nor a leading @, so a cell such as @Ann assigns its row to ann (1, the first in line 4)`},
+		{text: `{"id":1,"by":{"login":"ann"}}` + "\n" + `{"id":2,"by":null}` + "\n" + `{"id":3,"by":{"login":null}}`, opts: Options{AssigneeFrom: "by.login"},
+			want: `1 c/1 {"id":1,"by":{"login":"ann"}} for ann | 2 c/2 {"id":2,"by":null} | 3 c/3 {"id":3,"by":{"login":null}}`},
 		{text: `{"id":8,"after":[7]}` + "\n" + `{"id":7}`, key: "c/{@row}", opts: needs, want: `1 c/1 {"id":8,"after":[7]} [c/2] | 2 c/2 {"id":7}`},
 	}
 }
@@ -147,6 +157,12 @@ func TestRowsBecomeItems(t *testing.T) {
 			}
 			if len(item.Needs) > 0 {
 				row += fmt.Sprint(" ", item.Needs)
+			}
+			if len(item.After) > 0 {
+				row += fmt.Sprint(" after ", item.After)
+			}
+			if item.Assignee != "" {
+				row += " for " + item.Assignee
 			}
 			rows = append(rows, row)
 		}
@@ -197,6 +213,12 @@ func badFiles() []example {
 		{text: "\x28\xb5\x2f\xfd\x04", want: "the input is compressed with zstd"},
 		{text: "{\"id\":1,\n\"id\":2}", want: "line 2: a board cannot store"},
 		{text: "{\"id\":1}\n{}", want: `line 2: there is no column "id"`},
+		{text: "id,who\na,Ann Lee\n", opts: Options{AssigneeFrom: "who"}, want: `line 2: the row is for "Ann Lee", which is no name`},
+		{text: "id,then\na,p-*\n", key: "c/{id:hash}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "p-*", but --key`},
+		{text: "then\np-*\n", key: "c/{@row}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "p-*", but --key`},
+		{text: "id,then\na,p *\n", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "c/p *", which is not a valid pattern`},
+		{text: "id,then\na,1\n", key: "c/{@row}", opts: Options{AfterFrom: "then"}, want: `line 2: the row comes after "1", but no row`},
+		{text: "id,after\na,p-*\n", opts: needs, want: `line 2: the row needs "c/p-*", which is not a valid key`},
 		{text: `{"id":1}`, opts: needs, want: `there is no column "after"`},
 		{text: "id,after\na,1\n", key: "c/{@row}", opts: needs, want: `line 2: the row needs "1", but no row`},
 		{text: "id,after\na,\na,\nb,a\n", key: "c/{@row}", opts: needs, want: `line 4: the row needs "a", which is the id of both line 2 and line 3`},

@@ -50,7 +50,7 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 // in watch --to, the client refuses it.
 func mayNameFile(flag string) bool {
 	return slices.Contains([]string{"acks", "ca", "cacert", "cert", "dir", "exec", "file", "from", "hooks", "import", "key", "out",
-		"result", "schema", "to"}, flag[strings.LastIndexByte(flag, '-')+1:]) && flag != "results-key"
+		"result", "schema", "to", "value"}, flag[strings.LastIndexByte(flag, '-')+1:]) && flag != "results-key"
 }
 
 func First(args []string) string {

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -134,4 +135,65 @@ func (comp Completer) Boards(cmd *cobra.Command, args []string, _ string) ([]str
 		}
 		return out, err
 	})
+}
+
+// Queues offers the patterns that have a rule, and those of the leased namespaces.
+func (comp Completer) Queues(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
+		b, err := comp.Remote.Board(ctx)
+		if err != nil {
+			return nil, err
+		}
+		patterns, err := comp.Remote.LeasedPatterns(ctx)
+		rules, _, _ := b.Rules(ctx, "", comp.Remote.Reading()) // an older node has none
+		for _, row := range rules.GetRules() {
+			patterns = append(patterns, row.GetRule().GetPattern())
+		}
+		return slices.Compact(slices.Sorted(slices.Values(patterns))), err
+	})
+}
+
+// Words offers a fixed set of words.
+func Words(words ...string) cobra.CompletionFunc {
+	return cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)
+}
+
+// CompleteFlag completes the value of a flag.
+func CompleteFlag(c *cobra.Command, flag string, complete cobra.CompletionFunc) {
+	if err := c.RegisterFlagCompletionFunc(flag, complete); err != nil {
+		panic(err) // a name that is no flag: a mistake of this program
+	}
+}
+
+// CompleteList completes the last element of a flag whose value is a list with commas.
+func CompleteList(c *cobra.Command, flag string, element cobra.CompletionFunc) {
+	CompleteFlag(c, flag, func(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		earlier := typed[:strings.LastIndexByte(typed, ',')+1]
+		candidates, directive := element(cmd, nil, typed[len(earlier):])
+		var lists []string
+		for _, candidate := range candidates {
+			if !strings.HasPrefix(candidate, cobra.AppendActiveHelp(nil, "")[0]) { // a remark for the user is no element
+				candidate = earlier + candidate
+			}
+			lists = append(lists, candidate)
+		}
+		return lists, directive
+	})
+}
+
+// LeasedPatterns lists the namespaces that hold items.
+func (rem *Remote) LeasedPatterns(ctx context.Context) (patterns []string, err error) {
+	answer, err := rem.Describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, ns := range jsonform.EffectiveSettings(answer.GetHead().GetSettings()).GetNamespaces() {
+		if ns.GetMode() == boardpb.Mode_MODE_LEASED {
+			patterns = append(patterns, ns.GetPattern())
+		}
+	}
+	return patterns, nil
 }

@@ -72,7 +72,8 @@ type section struct {
 func sections(root *cobra.Command) (all []section) {
 	for _, s := range [][2]string{
 		{"Try it out", "dev demo"},
-		{"Run a work queue", "post work results claims why unpark reopen purge"},
+		{"Run a work queue", "post work results claims why"},
+		{"Steer the work in a queue", "cancel retry edit queue unpark reopen purge"},
 		{"Read and write keys", "get set append list delete txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
 		{"Hold a lease from a script", "run claim complete fail release heartbeat loop"},

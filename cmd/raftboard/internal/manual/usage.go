@@ -61,6 +61,9 @@ func meantFlag(cmd *cobra.Command, typed string) (meant string) {
 	if slices.Contains([]string{"json", "jsonl", "yaml"}, typed) {
 		return "-o " + typed
 	}
+	if other := map[string]string{"state": "status", "status": "state", "reason": "note", "note": "reason"}[typed]; cmd.Flags().Lookup(other) != nil {
+		return "--" + other
+	}
 	// Cobra finds typing errors only in the names of commands, so each flag poses as one.
 	speller := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/4)}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { // --from for --from-rev, --cites for --cite

@@ -17,55 +17,27 @@ import (
 	"raftboard/internal/jsonform"
 )
 
-// orderFlags say when an item can be claimed.
-type orderFlags struct {
-	priority *uint32
-	delay    cli.LongDuration
-	needs    []string
+// applyFlags leaves a priority and an assignee that the item has, and adds to its lists.
+func applyFlags(f cli.ItemFlags, item *boardpb.Item) {
+	item.Priority, item.Assignee = cmp.Or(item.Priority, f.Priority), cmp.Or(item.Assignee, f.Assignee)
+	item.DelayMs = time.Duration(f.Delay).Milliseconds()
+	item.Needs, item.After = joined(item.Needs, f.Needs), joined(item.After, f.After)
 }
 
-func (f *orderFlags) declare(fs *pflag.FlagSet) {
-	fs.Func("priority", "give the item this priority, `0..9`; 0 is claimed first (default 5)", func(text string) error {
-		if text = strings.TrimPrefix(strings.ToLower(text), "p"); len(text) != 1 || text[0] < '0' || text[0] > '9' {
-			return errors.New("a priority is a whole number from 0 to 9")
-		}
-		f.priority = new(uint32(text[0] - '0'))
-		return nil
-	})
-	fs.Var(&f.delay, "delay", "keep the item from being claimed for this long, such as 90s or 7d")
-	fs.StringSliceVar(&f.needs, "needs", nil, "hold the item back until the items with these `keys` are done")
+// joined lets the rows without a list of their own share that of the flag, which may be long.
+func joined(own, common []string) []string {
+	if len(own) == 0 {
+		return common
+	}
+	return append(own, common...)
 }
 
-// applyTo leaves a priority that the item has, and adds to its needs.
-func (f *orderFlags) applyTo(item *boardpb.Item) {
-	item.Priority = cmp.Or(item.Priority, f.priority)
-	item.DelayMs = time.Duration(f.delay).Milliseconds()
-	if len(item.Needs) == 0 {
-		item.Needs = f.needs
-	} else {
-		item.Needs = append(item.Needs, f.needs...)
-	}
-}
-
-// check also drops empty and repeated needs, which lists made by scripts often have.
-func (f *orderFlags) check() error {
-	seen := map[string]bool{"": true}
-	given := f.needs
-	f.needs = nil
-	for _, key := range given {
-		if key = strings.TrimSpace(key); !seen[key] {
-			seen[key], f.needs = true, append(f.needs, key)
-		}
-	}
-	if time.Duration(f.delay) > 366*cli.Day {
-		return exitcode.Usagef("--delay 366d", "--delay is longer than 366 days")
-	}
-	return nil
-}
+// isSteered tells whether an item uses what only feature level 3 has.
+func isSteered(item *boardpb.Item) bool { return len(item.After) > 0 || item.Assignee != "" }
 
 func (a *app) postCommand() *cobra.Command {
 	var value cli.ValueFlags
-	var order orderFlags
+	var order cli.ItemFlags
 	var from fromFlags
 	var keys []string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -76,13 +48,17 @@ whole file first, and each row becomes an item's value. After an interruption, r
 the rest. If a key exists with another value, post exits with 4.
 
 TEMPLATE may use {COLUMN}, {meta.id}, {COLUMN:hash}, {line} for a plain line, {@row} for the row's
-number and {@hash} for its hash. --priority, --delay and --needs apply to every row.`,
+number and {@hash} for its hash. --priority, --delay, --needs, --after and --for apply to every row.
+
+An item with --needs runs only if those items succeed. An item with --after runs however they end,
+and a pattern there also covers items that are posted later.`,
 		Example: `raftboard post claims/build '{"pr":17}' --priority 2
-raftboard post claims/ship '{"pr":17}' --needs claims/build
+raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer
+raftboard post claims/report '{"pr":17}' --after 'claims/*'
 printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-{id}'`,
 		Args: cobra.MaximumNArgs(2),
 		Run: func(ctx context.Context, args []string) error {
-			if err := order.check(); err != nil {
+			if err := order.Check(); err != nil {
 				return err
 			}
 			// This command's --key hides the global one, which names the TLS key, so it serves both.
@@ -110,12 +86,17 @@ printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-
 				return err
 			}
 			item := &boardpb.Item{Key: args[0], Value: raw}
-			order.applyTo(item)
+			applyFlags(order, item)
 			return a.post(ctx, item)
 		}})
 	value.Declare(single)
 	from.declare(backlog)
-	order.declare(c.Flags())
+	order.Declare(c, a.completer, cli.ItemUsage{
+		Priority: "give the item this priority, `0..9`; 0 is claimed first (default 5)",
+		Delay:    "keep the item from being claimed for this long, such as 90s or 7d",
+		Needs:    "hold the item back until the items with these `keys` are done",
+		After:    "hold the item back until the items with these `keys` or patterns are done, parked or cancelled",
+		Assignee: "let only the worker with this `name` claim the item (default: anybody)"})
 	c.Flags().AddFlagSet(single)
 	c.Flags().AddFlagSet(backlog)
 	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, make each key from this `template`; a value without { is the key file of --cert")
@@ -146,7 +127,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 		}
 	}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value}}}
-	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 {
+	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || isSteered(item) {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
 	}
 	r, err := a.remote.Apply(ctx, cmd)
@@ -162,6 +143,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item) error {
 		if r.GetTally().GetRestored() > 0 {
 			a.console.Warn("note: %s was on the board and had lost its input, which it now has again", item.Key)
 		}
+		defer a.noteUnmatched(ctx, []*boardpb.Item{item})
 		return a.console.PrintWrite("posted", cmd, r)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftboard/client"
@@ -39,24 +40,31 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil}, nil
 }
 
-// items also completes the needs that are ids with a slash, which the file's reader took for whole keys.
+// items also completes the prerequisites that are ids with a slash, which the file's reader took for whole keys.
 func (c *backlogCheck) items(file *backlogfile.File) error {
 	for i, item := range file.Items {
 		if err := c.item(item); err != nil {
 			return &client.ItemError{Index: i, Err: err}
 		}
-		for j, need := range item.Needs {
-			if file.KeyOfID != nil && !c.isLeased(need) && c.isLeased(file.KeyOfID(need)) {
-				item.Needs[j] = file.KeyOfID(need)
+		for _, list := range [][]string{item.Needs, item.After} {
+			for j, id := range list {
+				if file.KeyOfID != nil && !c.isLeased(id) && c.isLeased(file.KeyOfID(id)) {
+					list[j] = file.KeyOfID(id)
+				}
 			}
 		}
 	}
 	return nil
 }
 
+// isLeased tells whether a key, or some key of a pattern, can be an item.
 func (c *backlogCheck) isLeased(key string) bool {
-	space := c.schema.Find(key)
-	return space != nil && space.Mode == boardpb.Mode_MODE_LEASED
+	leased := func(space *state.Space) bool { return space != nil && space.Mode == boardpb.Mode_MODE_LEASED }
+	if !isPattern(key) {
+		return leased(c.schema.Find(key))
+	}
+	pattern, why := state.ParsePattern(key)
+	return why == "" && slices.ContainsFunc(c.schema.Meets(pattern), leased)
 }
 
 func (c *backlogCheck) item(item *boardpb.Item) error {
@@ -67,6 +75,10 @@ func (c *backlogCheck) item(item *boardpb.Item) error {
 	}
 	if space.Mode != boardpb.Mode_MODE_LEASED {
 		return c.a.notLeased(space.Namespace)
+	}
+	if isSteered(item) && !c.level3 {
+		return cli.Refusal(boardpb.Code_CODE_NOT_ACTIVE, "an item with --for or --after needs feature level 3, which the cluster has not reached",
+			c.a.console.Hint("upgrade every node; {status} shows the level and the nodes that hold it back"))
 	}
 	if limit := cmp.Or(space.MaxValueBytes, c.settings.MaxValueBytes); uint64(len(item.Value)) > limit {
 		return cli.Refusal(boardpb.Code_CODE_TOO_LARGE, fmt.Sprintf("the value of %s has %d bytes, and the limit is %d", item.Key, len(item.Value), limit),
@@ -182,6 +194,10 @@ func (c *backlogCheck) differentHint(key string) string {
 	if !c.level3 { // such a board counts the row as posted, and would skip it
 		again += " with --afresh, which also repeats the rows that were finished and removed"
 	}
-	return c.a.console.Hint("give those rows other keys; or once an old item is done, delete it and its result with {purge-done $key $board}, and $again",
+	edit := ""
+	if c.level3 {
+		edit = c.a.console.Hint("replace the old input with {edit $key --value VALUE}; or ", key)
+	}
+	return edit + c.a.console.Hint("give those rows other keys; or once an old item is done, delete it and its result with {purge-done $key $board}, and $again",
 		key, c.board.Name(), again)
 }

@@ -34,6 +34,8 @@ func (f *fromFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.path, "from", "", "post an item for each row of this `file`, or - for standard input")
 	fs.StringVar(&f.read.PriorityFrom, "priority-from", "", "take each row's priority from this `column`")
 	fs.StringVar(&f.read.NeedsFrom, "needs-from", "", "take the ids or keys that each row needs from this `column`")
+	fs.StringVar(&f.read.AfterFrom, "after-from", "", "take the ids, keys or patterns that each row comes after from this `column`")
+	fs.StringVar(&f.read.AssigneeFrom, "for-from", "", "take the name that alone may claim each row from this `column`")
 	fs.StringVar((*string)(&f.read.Format), "format", "", "read the file as csv, tsv, json, jsonl, xlsx or lines (default: detected)")
 	fs.StringVar(&f.read.Encoding, "encoding", "", "read the file in this encoding, such as shift_jis (default: detected)")
 	fs.IntVar(&f.read.HeaderLine, "header-line", 0, "take the column names from this line (default: detected)")
@@ -72,13 +74,13 @@ func (f *fromFlags) place(line int) string {
 	return fmt.Sprintf("%s, line %d", name, line)
 }
 
-func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error {
+func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags) error {
 	file, err := a.readBacklog(f)
 	if err != nil {
 		return err
 	}
 	for _, item := range file.Items {
-		order.applyTo(item)
+		applyFlags(order, item)
 	}
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -119,7 +121,9 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order orderFlags) error
 		Object: render.From(jsonform.Posted(len(file.Items), posted))}
 	if posted.Existing > 0 {
 		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
+		defer a.noteCancelled(ctx, b, file.Items)
 	}
+	defer a.noteUnmatched(ctx, file.Items)
 	for _, item := range file.Items {
 		view.Names = append(view.Names, item.Key)
 	}
@@ -195,7 +199,12 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, file *backlo
 
 // printBacklog shows the items of a dry run.
 func (a *app) printBacklog(file *backlogfile.File) error {
-	out := a.newRowStream("LINE", "KEY", "PRIORITY", "NEEDS", "VALUE")
+	columns := []string{"LINE", "KEY", "PRIORITY", "NEEDS", "VALUE"}
+	steered := slices.ContainsFunc(file.Items, isSteered)
+	if steered {
+		columns = slices.Insert(columns, 4, "AFTER", "FOR")
+	}
+	out := a.newRowStream(columns...)
 	if err := out.begin(render.Obj("dry_run", true, "rows", len(file.Items)), "items"); err != nil {
 		return err
 	}
@@ -206,7 +215,13 @@ func (a *app) printBacklog(file *backlogfile.File) error {
 		}
 		o := render.Obj("line", file.Lines[i], "key", item.Key, "priority", priority, "delay_ms", item.DelayMs, "needs", item.Needs,
 			"value", render.Raw(item.Value))
-		if err := out.add(o, item.Key, strconv.Itoa(file.Lines[i]), item.Key, cli.Num(priority), strings.Join(item.Needs, ","), string(item.Value)); err != nil {
+		o.AddSet("after", item.After)
+		o.AddSet("for", item.Assignee)
+		cells := []string{strconv.Itoa(file.Lines[i]), item.Key, cli.Num(priority), strings.Join(item.Needs, ",")}
+		if steered {
+			cells = append(cells, strings.Join(item.After, ","), item.Assignee)
+		}
+		if err := out.add(o, item.Key, append(cells, string(item.Value))...); err != nil {
 			return err
 		}
 	}

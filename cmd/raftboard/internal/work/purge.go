@@ -16,23 +16,24 @@ import (
 func (a *app) purgeCommand() *cobra.Command {
 	var opts client.PurgeOptions
 	var state string
-	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked", Short: "Remove finished or parked items for good, to make room",
+	c := cli.Leaf(cli.Verb{Use: "purge PATTERN --state done|parked|cancelled", Short: "Remove done, parked or cancelled items for good, to make room",
 		Long: `A purge cannot be undone, so save the output of "raftboard results" first. Items that an unfinished
 item needs stay. purge needs the orchestrator or operator role. An operator may also give a pattern
 of owned keys, such as 'results/**', to remove those alone.`,
 		Example: `raftboard purge 'claims/*' --state done --older-than 7d --dry-run`,
 		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
-			if state != "done" && state != "parked" {
-				return exitcode.Usagef("--state done", "purge needs --state done or --state parked")
+			if state != "done" && state != "parked" && state != "cancelled" {
+				return exitcode.Usagef("--state done", "purge needs --state done or --state parked or --state cancelled")
 			}
-			opts.Parked = state == "parked"
+			opts.Parked, opts.Cancelled = state == "parked", state == "cancelled"
 			return a.purge(ctx, args[0], opts)
 		}})
-	c.Flags().StringVar(&state, "state", "", "remove the items in this state, done or parked; required")
+	c.Flags().StringVar(&state, "state", "", "remove the items in this state: done, parked or cancelled; required")
 	c.Flags().Var((*cli.LongDuration)(&opts.OlderThan), "older-than", "remove only items that ended at least this long ago, such as 7d")
 	c.Flags().BoolVar(&opts.KeepResults, "keep-results", false, "keep results and partial work that have their own keys")
 	c.Flags().BoolVar(&opts.DryRun, "dry-run", false, "count what would be removed, and remove nothing")
+	cli.CompleteFlag(c, "state", cli.Words("done", "parked", "cancelled"))
 	c.ValidArgsFunction = a.completer.Keys
 	return c
 }

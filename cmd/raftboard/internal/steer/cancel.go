@@ -1,0 +1,87 @@
+package steer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+)
+
+func (a *app) cancelCommand() *cobra.Command {
+	var opts client.CancelOptions
+	c := a.itemCommand(cli.Verb{Use: "cancel KEY|PATTERN", Short: "Withdraw unfinished items, and stop those that run",
+		Long: `A worker that holds a cancelled item loses its lease at once, and can hand in no result. Items that
+need a cancelled one are stuck until you retry it, or cancel them too with --dependents.
+"raftboard retry PATTERN --status cancelled" brings cancelled items back.
+
+` + whoMay,
+		Example: `raftboard post claims/old-1 1 && raftboard post claims/old-2 2
+raftboard cancel 'claims/old-*' --dry-run
+raftboard cancel 'claims/old-*' --reason "wrong model" --dependents`},
+		action{verb: "cancel", past: "cancelled", byDefault: statuses{ready, delayed, blocked, held, parked}, others: statuses{cancelled},
+			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
+				return b.Cancel(ctx, items, opts)
+			},
+			remarks: func(s selection, total client.Steered) string {
+				if total.Held == 0 {
+					return ""
+				}
+				return fmt.Sprintf("; that %s %s", s.tense("stopped", "would stop"), cli.CountOf(total.Held, "running item"))
+			},
+			instead: func(key string, status boardpb.ItemStatus) string {
+				if status != done {
+					return ""
+				}
+				return a.console.Hint("it is too late to cancel it; an orchestrator can remove it with its result: {purge-done $key}", key)
+			},
+			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+				if !opts.Dependents {
+					a.noteStuck(ctx, b, s, total)
+				}
+			}}, nil)
+	c.Flags().StringVar(&opts.Reason, "reason", "", "record this reason on the items, and tell it to their workers")
+	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also cancel the items that need them, directly or through others")
+	return c
+}
+
+// maxCounted bounds the items that noteStuck may make the board walk through. A dry run with dependents is a single
+// step, and other writes wait for it.
+const maxCounted = 10_000
+
+// noteStuck tells of the items that a cancel leaves waiting in vain. A dry run with dependents counts them.
+func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+	all, _, err := b.Queue(ctx, "**", client.ReadOptions{}) // a token with a key scope gets no answer, and goes on without one
+	counts := all.GetCounts()
+	if err == nil && (counts.GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0) {
+		return
+	}
+	stuck := "any dependents"
+	if max(total.Changed, counts.GetCancelled())+counts.GetBlocked() <= maxCounted {
+		trial := s.Selection
+		if trial.DryRun = true; !s.DryRun {
+			trial.Statuses = statuses{cancelled}
+		}
+		if found, err := b.Cancel(ctx, trial, client.CancelOptions{Dependents: true}); err == nil {
+			n := found.Dependents + found.Forbidden // dependents that others posted are stuck too
+			if s.DryRun {
+				n -= min(n, total.Forbidden) // these are selected items
+			}
+			if n == 0 {
+				return
+			}
+			stuck = cli.CountOf(n, "dependent")
+		}
+	}
+	switch {
+	case s.DryRun:
+		a.console.Warn("note: that would leave %s stuck; --dependents cancels those too", stuck)
+	case s.isKey():
+		a.console.Suggest("note: that leaves $stuck stuck; to cancel those too: {cancel-dependents $key}", stuck, s.Pattern)
+	default:
+		a.console.Suggest("note: that leaves $stuck stuck; to cancel those too: {cancel $pattern --status cancelled --dependents}", stuck, s.Pattern)
+	}
+}

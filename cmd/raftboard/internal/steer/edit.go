@@ -1,0 +1,99 @@
+package steer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+)
+
+// editFlags say what edit changes.
+type editFlags struct {
+	item          cli.ItemFlags
+	value, reason string
+	text          bool
+}
+
+func (a *app) editCommand() *cobra.Command {
+	var f editFlags
+	var changes client.Changes
+	var c *cobra.Command
+	c = a.itemCommand(cli.Verb{Use: "edit KEY|PATTERN", Short: "Change the priority, delay, prerequisites, assignee or input of items",
+		Long: `What no flag names stays as it is. --needs '', --after '' and --for '' clear, and --delay 0 ends a delay.
+edit leaves held items alone, and refuses a change that would make an item wait for itself. A single key
+may also be done or cancelled, so you can correct its input before you retry it.
+
+` + whoMay,
+		Example: `raftboard post claims/build '{"pr":17}' --delay 1h
+raftboard edit 'claims/*' --priority 0 --delay 0 --reason "release today"
+raftboard edit claims/build --value '{"pr":18}' --for builder`},
+		action{verb: "edit", past: "edited", byDefault: statuses{ready, delayed, blocked, parked}, others: statuses{cancelled, done},
+			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
+				return b.Edit(ctx, items, changes)
+			},
+			instead: func(key string, status boardpb.ItemStatus) string {
+				switch {
+				case status == held:
+					return a.console.Hint("wait until its attempt ends; or cancel it, edit it, and then run {retry-cancelled $key}", key)
+				case changes.Delay != nil && slices.Contains(statuses{parked, cancelled, done}, status):
+					return a.console.Hint("an item that has ended has no delay; first run {retry $key --status $status}", key, status.Word())
+				}
+				return ""
+			},
+			remarks: func(s selection, total client.Steered) string {
+				if total.Held == 0 {
+					return ""
+				}
+				return fmt.Sprintf("; %s %s alone", s.tense("left", "would leave"), cli.CountOf(total.Held, "held item"))
+			}},
+		func() (err error) {
+			changes, err = a.changesOf(f, c.Flags().Changed)
+			return err
+		})
+	f.item.Declare(c, a.completer, cli.ItemUsage{
+		Priority: "give the items this priority, `0..9`; 0 is claimed first",
+		Delay:    "keep the items from being claimed for this long from now, such as 90s or 7d",
+		Needs:    "replace the `keys` of the items that must be done first",
+		After:    "replace the `keys` or patterns of the items that must have ended first",
+		Assignee: "let only the worker with this `name` claim the items"})
+	c.Flags().StringVar(&f.value, "value", "", "replace the input with this: JSON, @FILE, or - for standard input")
+	c.Flags().BoolVar(&f.text, "text", false, "take --value as text, and store it as a JSON string")
+	c.Flags().StringVar(&f.reason, "reason", "", "record this reason in the feed")
+	cli.FromEnv(c.Flags(), "text")
+	return c
+}
+
+// changesOf tells a flag that was left out from one that is empty or 0.
+func (a *app) changesOf(f editFlags, given func(flag string) bool) (changes client.Changes, err error) {
+	if !slices.ContainsFunc([]string{"priority", "delay", "needs", "after", "for", "value"}, given) {
+		return changes, exitcode.Usagef("give --priority, --delay, --needs, --after, --for or --value", "edit needs something to change")
+	}
+	if err := f.item.Check(); err != nil {
+		return changes, err
+	}
+	changes = client.Changes{Priority: f.item.Priority, Reason: f.reason}
+	if given("delay") {
+		changes.Delay = new(time.Duration(f.item.Delay))
+	}
+	if given("needs") {
+		changes.Needs = &f.item.Needs
+	}
+	if given("after") {
+		changes.After = &f.item.After
+	}
+	if given("for") {
+		changes.Assignee = &f.item.Assignee
+	}
+	if given("value") {
+		value := cli.ValueFlags{Text: f.text, Field: "value"}
+		changes.Value, err = value.Read(a.console.In, []string{f.value})
+	}
+	return changes, err
+}

@@ -1,0 +1,239 @@
+package steer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/units"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) queueCommand() *cobra.Command {
+	return cli.Noun(cli.Verb{Use: "queue", Short: "Pause or limit a queue, or keep it open for more work",
+		Long: `A rule applies to all the items of a pattern, whichever worker claims them. An item starts only if
+every rule that matches it allows that. Changing a rule needs the orchestrator or operator role.`,
+		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
+raftboard queue list`},
+		a.listCommand(), a.pauseCommand(), a.resumeCommand(), a.limitCommand(), a.openCommand(), a.finishCommand())
+}
+
+// ruleChange is the rule of a pattern before and after a command. Either is nil if there is none.
+type ruleChange struct {
+	pattern       string
+	before, after *wirepb.RuleRow
+	changed       bool
+}
+
+// ruleVerb is a command that changes a rule.
+type ruleVerb struct {
+	cli.Verb
+	set     func(*boardpb.QueueSet) error
+	summary func(ruleChange) string
+	// remains, if set, says what an overlapping rule still does to the items, or returns "".
+	remains func(other *boardpb.QueueRule, items string) string
+}
+
+func (a *app) ruleCommand(v ruleVerb) *cobra.Command {
+	op := &boardpb.QueueSet{}
+	v.Args = onePattern
+	v.Run = func(ctx context.Context, args []string) error {
+		op.Pattern = cli.AsPattern(args[0])
+		if err := v.set(op); err != nil {
+			return err
+		}
+		return a.setRule(ctx, op, v)
+	}
+	c := cli.Leaf(v.Verb)
+	c.Flags().StringVar(&op.Reason, "reason", "", "record this reason, which queue list shows")
+	c.ValidArgsFunction = a.completer.Queues
+	return a.remote.NotingNested(c)
+}
+
+func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	before, _, err := readRules(ctx, b, op.Pattern, client.ReadOptions{})
+	if err != nil {
+		return err
+	}
+	res, err := cli.Settled(b.SetQueue(ctx, op))
+	if err != nil {
+		return err
+	}
+	after, _, err := readRules(ctx, b, op.Pattern, client.ReadOptions{})
+	if err != nil {
+		a.console.WarnOfLoss("the rule of %s was changed, but it could not be read back", op.Pattern)
+		return err
+	}
+	change := ruleChange{pattern: op.Pattern, before: ruleOf(before, op.Pattern), after: ruleOf(after, op.Pattern),
+		changed: res.GetTally().GetChanged() > 0}
+	view := render.View{Text: v.summary(change), Names: []string{op.Pattern}, Object: render.From(jsonform.QueueSet(res, after))}
+	if err := a.console.Out.Print(view); err != nil {
+		return err
+	}
+	for _, row := range after {
+		if other := row.GetRule(); other.GetPattern() != op.Pattern && v.remains != nil {
+			if what := v.remains(other, share(other.Pattern, op.Pattern)); what != "" {
+				a.console.Suggest("warning: the rule of {word $other} $what", other.Pattern, what)
+			}
+		}
+	}
+	if rule := change.after.GetRule(); rule.GetPaused() && op.Reason != "" && rule.GetReason() != op.Reason {
+		a.console.Warn("note: for as long as a pause lasts, its rule keeps the reason that the pause began with")
+	}
+	// A rule may come before its items, but a typing error looks the same.
+	if own := change.after; own != nil && !own.GetRule().GetOpen() && change.before == nil && describeCounts(own.GetCounts()) == "" {
+		a.console.Suggest("note: no item matches {word $pattern} yet; the rule also applies to items that are posted later", op.Pattern)
+	}
+	return nil
+}
+
+// share says how much of a pattern the rule of an overlapping one governs.
+func share(rule, pattern string) string {
+	outer, _ := state.ParsePattern(rule) // the board has accepted both
+	inner, _ := state.ParsePattern(pattern)
+	if outer.Covers(inner) {
+		return "these items"
+	}
+	return "some of these items"
+}
+
+func (a *app) pauseCommand() *cobra.Command {
+	return a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "pause PATTERN", Short: "Let no more items of a pattern start",
+		Long:    `Items that run go on to their end, and you can still post new ones. Workers wait until you resume.`,
+		Example: `raftboard queue pause 'claims/*' --reason "the API is down"`},
+		set: func(op *boardpb.QueueSet) error { op.Paused = new(true); return nil },
+		summary: func(c ruleChange) string {
+			text := "paused " + c.pattern
+			if c.before.GetRule().GetPaused() {
+				text = c.pattern + " was paused already"
+			}
+			switch n := c.after.GetRunning(); n {
+			case 0:
+				return text + "; no item is running"
+			case 1:
+				return text + "; 1 item is still running"
+			default:
+				return fmt.Sprintf("%s; %d items are still running", text, n)
+			}
+		}})
+}
+
+func (a *app) resumeCommand() *cobra.Command {
+	return a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "resume PATTERN", Short: "Let the items of a paused pattern start again",
+		Long: `Give the pattern exactly as you paused it. Its limits stay.`,
+		Example: `raftboard queue pause 'claims/*'
+raftboard queue resume 'claims/*'`},
+		set: func(op *boardpb.QueueSet) error { op.Paused = new(false); return nil },
+		summary: func(c ruleChange) string {
+			if !c.before.GetRule().GetPaused() {
+				return c.pattern + " had no pause of its own"
+			}
+			return "resumed " + c.pattern
+		},
+		remains: func(other *boardpb.QueueRule, items string) string {
+			if !other.Paused {
+				return ""
+			}
+			return a.console.Hint("still pauses $items; to end that: {queue-resume $pattern}", items, other.Pattern)
+		}})
+}
+
+func (a *app) limitCommand() *cobra.Command {
+	var running *uint32
+	var rate *boardpb.Rate
+	c := a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "limit PATTERN", Short: "Limit how many items run at once, or how fast they start",
+		Long: `The limits hold across all workers. A rate of 100/m lets at most 100 items start within any minute,
+and they may all start at once; write 5/3s to spread them out. Every attempt counts. A limit that you
+leave out stays as it is, and 0 or none removes one.`,
+		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
+raftboard queue limit 'claims/*' --rate none`},
+		set: func(op *boardpb.QueueSet) error {
+			if op.MaxRunning, op.Rate = running, rate; running == nil && rate == nil {
+				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running or --rate")
+			}
+			return nil
+		},
+		summary: func(c ruleChange) string {
+			if limits := describeLimits(c.after.GetRule()); limits != "" {
+				return "limited " + c.pattern + " to " + limits
+			}
+			return c.pattern + " has no limit of its own"
+		},
+		remains: func(other *boardpb.QueueRule, items string) string {
+			limits := describeLimits(other)
+			if limits == "" {
+				return ""
+			}
+			return "also limits " + items + ", to " + limits
+		}})
+	c.Flags().Func("running", "let at most this `number` of items run at once", func(text string) error {
+		n, err := strconv.ParseUint(text, 10, 32)
+		if err != nil && !strings.EqualFold(text, "none") {
+			return errors.New("write a whole number, or none for no limit")
+		}
+		running = new(uint32(n))
+		return nil
+	})
+	c.Flags().Func("rate", "start items at no more than this `rate`, such as 20/s, 100/m, 500/h, 9000/d or 5/10s", func(text string) error {
+		count, per, err := units.ParseRate(text)
+		rate = &boardpb.Rate{Count: count, PerMs: per.Milliseconds()}
+		return err
+	})
+	return c
+}
+
+func (a *app) openCommand() *cobra.Command {
+	return a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "open PATTERN", Short: "Say that more items are coming, so that workers keep waiting",
+		Long: `While a queue is open, work --until-empty and results --wait do not end when it is empty, and an item
+that comes --after its pattern does not start. "raftboard queue finish" ends that.`,
+		Example: `raftboard queue open 'claims/*'`},
+		set: func(op *boardpb.QueueSet) error { op.Open = new(true); return nil },
+		summary: func(c ruleChange) string {
+			if c.before.GetRule().GetOpen() {
+				return c.pattern + " was open already"
+			}
+			return "opened " + c.pattern + "; workers wait for more items until you finish it"
+		}})
+}
+
+func (a *app) finishCommand() *cobra.Command {
+	return a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "finish PATTERN", Short: "Say that no more items are coming to an open queue",
+		Long: `The items that are there still run. Once the last one has ended, workers with --until-empty stop. An
+item that comes --after the pattern then starts, even if no item ever matched it.`,
+		Example: `raftboard queue open 'claims/*'
+raftboard post claims/page-1 1
+raftboard queue finish 'claims/*'`},
+		set: func(op *boardpb.QueueSet) error { op.Open = new(false); return nil },
+		summary: func(c ruleChange) string {
+			switch wasOpen := c.before.GetRule().GetOpen(); {
+			case !wasOpen && c.changed:
+				return c.pattern + " was not open; the items that come after it no longer wait for a first match"
+			case !wasOpen:
+				return c.pattern + " was not open"
+			}
+			counts := c.after.GetCounts()
+			left := counts.GetReady() + counts.GetHeld() + counts.GetDelayed() + counts.GetBlocked()
+			return "finished " + c.pattern + ", with " + cli.CountOf(left, "item") + " left to run"
+		},
+		remains: func(other *boardpb.QueueRule, items string) string {
+			if !other.Open {
+				return ""
+			}
+			return a.console.Hint("still keeps the queue open for $items; to end that: {queue-finish $pattern}", items, other.Pattern)
+		}})
+}

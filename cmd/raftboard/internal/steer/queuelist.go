@@ -1,0 +1,141 @@
+package steer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/units"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) listCommand() *cobra.Command {
+	c := cli.Leaf(cli.Verb{Use: "list [PATTERN]", Short: "List the queues with their rules, and count their items",
+		Long: `There is a row for each leased namespace and each rule, so an item can count in several rows. With a
+pattern, there is a row for it and for each rule that overlaps it. -o wide adds who changed a rule and
+when. -o name and -o jsonl print only the rules.`,
+		Example: `raftboard queue list
+raftboard queue list 'claims/eval-*'`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return onePattern(cmd, args)
+		},
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			return a.remote.WithinKeys(ctx, "{queue-list $pattern}", args, a.list(ctx, b, cli.AsPattern(cli.First(args))))
+		})})
+	c.ValidArgsFunction = a.completer.Queues
+	return a.remote.NotingNested(c)
+}
+
+func (a *app) list(ctx context.Context, b *client.Board, pattern string) error {
+	rules, rev, err := readRules(ctx, b, pattern, a.remote.Reading())
+	if err != nil {
+		return err
+	}
+	patterns := []string{pattern}
+	if pattern == "" {
+		if patterns, err = a.remote.LeasedPatterns(ctx); err != nil {
+			return err
+		}
+	}
+	heads := []string{"PATTERN", "RULE"}
+	for _, word := range everyStatus().words() {
+		heads = append(heads, strings.ToUpper(word))
+	}
+	view := render.View{Table: &render.Table{Columns: render.Cols(append(heads, "+BY", "+CHANGED", "NOTE")...), Empty: "the board has no leased namespace"}}
+	queues := []jsonform.Object{}
+	for _, p := range patterns {
+		queue, read, err := b.Queue(ctx, p, a.remote.Reading())
+		if err != nil {
+			return cli.Refused(err)
+		}
+		rev, queues = max(rev, read.Rev), append(queues, jsonform.Obj("pattern", p, "counts", jsonform.Counts(queue.GetCounts())))
+		if ruleOf(rules, p) == nil {
+			view.Table.Rows = append(view.Table.Rows, queueRow(p, &wirepb.RuleRow{Counts: queue.GetCounts()}))
+		}
+	}
+	for _, row := range rules {
+		view.Names = append(view.Names, row.GetRule().GetPattern())
+		view.Table.Rows = append(view.Table.Rows, queueRow(row.GetRule().GetPattern(), row))
+	}
+	slices.SortFunc(view.Table.Rows, func(x, y []render.Cell) int { return strings.Compare(x[0].Text, y[0].Text) })
+	view.SetList(append(jsonform.Rules(rev, rules), jsonform.Obj("queues", queues)...), "rules")
+	return a.console.Out.Print(view)
+}
+
+// readRules takes a node of an older release, which does not know the query, to mean that there are no rules.
+// A cluster with such a node cannot have any.
+func readRules(ctx context.Context, b *client.Board, pattern string, opts client.ReadOptions) (rules []*wirepb.RuleRow, rev uint64, err error) {
+	answer, read, err := b.Rules(ctx, pattern, opts)
+	if e, is := errors.AsType[*client.Error](err); errors.Is(err, client.ErrNotActive) || is && e.Result.GetField() == "query" {
+		return nil, 0, nil
+	}
+	return answer.GetRules(), read.Rev, cli.Refused(err)
+}
+
+// ruleOf returns the rule with exactly this pattern, or nil.
+func ruleOf(rows []*wirepb.RuleRow, pattern string) *wirepb.RuleRow {
+	if i := slices.IndexFunc(rows, func(row *wirepb.RuleRow) bool { return row.GetRule().GetPattern() == pattern }); i >= 0 {
+		return rows[i]
+	}
+	return nil
+}
+
+func queueRow(pattern string, row *wirepb.RuleRow) []render.Cell {
+	rule := row.GetRule()
+	says := render.Cell{Text: describeRule(rule)}
+	if rule.GetPaused() {
+		says.Style = render.Warn
+	}
+	cells := []render.Cell{{Text: pattern}, says}
+	for _, status := range everyStatus() {
+		cells = append(cells, render.Cell{Text: cli.Num(countOf(row.GetCounts(), status))})
+	}
+	note := map[string]string{"running_limit": "at its running limit", "rate_limit": "at its rate limit"}[row.GetHoldsBack()]
+	return append(cells, render.Cell{Text: rule.GetAuthor()}, render.Cell{Text: render.Time(rule.GetWallMs())},
+		render.Cell{Text: joinSet("; ", note, rule.GetReason())})
+}
+
+// describeRule lists all that a rule says: "paused, open, 4 at once".
+func describeRule(rule *boardpb.QueueRule) string {
+	var words []string
+	if rule.GetPaused() {
+		words = append(words, "paused")
+	}
+	if rule.GetOpen() {
+		words = append(words, "open")
+	}
+	if rule.GetFinishing() {
+		words = append(words, "finishing")
+	}
+	return joinSet(", ", append(words, describeLimits(rule))...)
+}
+
+// describeLimits is "4 at once and 100/m", or "" for a rule without limits.
+func describeLimits(rule *boardpb.QueueRule) string {
+	var limits []string
+	if n := rule.GetMaxRunning(); n > 0 {
+		limits = append(limits, fmt.Sprintf("%d at once", n))
+	}
+	if rate := rule.GetRate(); rate.GetCount() > 0 {
+		limits = append(limits, units.FormatRate(rate.Count, time.Duration(rate.PerMs)*time.Millisecond))
+	}
+	return strings.Join(limits, " and ")
+}
+
+// joinSet joins the parts that are not empty.
+func joinSet(separator string, parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
+}

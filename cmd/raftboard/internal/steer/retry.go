@@ -1,0 +1,37 @@
+package steer
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+)
+
+func (a *app) retryCommand() *cobra.Command {
+	var opts client.RetryOptions
+	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled or done items back in the queue",
+		Long: `The items get all their attempts again, and prerequisites go first. The next claimant gets the note,
+and the earlier result of an item that was done. --status delayed ends the items' delays.
+
+` + whoMay,
+		Example: `raftboard post claims/fetch 1
+raftboard run --claim claims/fetch --max-attempts 1 -- false || raftboard retry 'claims/*'
+raftboard run --claim claims/fetch -- true
+raftboard retry claims/fetch --status done --note "use the new address"`},
+		action{verb: "retry", past: "retried", byDefault: statuses{parked}, others: statuses{cancelled, done, delayed},
+			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
+				return b.Retry(ctx, items, opts)
+			},
+			instead: func(key string, status boardpb.ItemStatus) string {
+				if !slices.Contains(statuses{ready, blocked, held}, status) {
+					return ""
+				}
+				return a.console.Hint("it has not ended, so it needs no retry; {why $key} shows what it waits for", key)
+			}}, nil)
+	c.Flags().StringVar(&opts.Note, "note", "", "give this note to whoever claims the items next")
+	return c
+}

@@ -1,0 +1,75 @@
+package work
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// maxUnmatchedReads bounds what a note may cost for a file in which each row has a pattern of its own.
+const maxUnmatchedReads = 200
+
+func isPattern(entry string) bool { return strings.Contains(entry, "*") }
+
+// noteUnmatched names the patterns in the posted items' after that no item has matched. Such a pattern may be a
+// typing error, which would block its item for ever. A failed read only leaves the note out.
+func (a *app) noteUnmatched(ctx context.Context, items []*boardpb.Item) {
+	b, err := a.remote.Board(ctx)
+	if err != nil || a.g.Quiet {
+		return
+	}
+	asked, reads := map[string]bool{}, 0
+	isNew := func(entry string) bool { return isPattern(entry) && !asked[entry] }
+	for _, item := range items {
+		if !slices.ContainsFunc(item.After, isNew) {
+			continue
+		}
+		if reads++; reads > maxUnmatchedReads {
+			a.console.Suggest("note: only the first $count patterns were checked for matches; {claims $pattern --free} shows what each item waits for",
+				len(asked), patternOf(items))
+			return
+		}
+		answer, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: item.Key, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE}}, client.ReadOptions{})
+		if err != nil {
+			return
+		}
+		for _, row := range answer.GetLeases() {
+			for _, pattern := range unmatchedPatterns(row.Lease) {
+				if !asked[pattern] {
+					a.console.Suggest("note: no item matches {word $pattern} yet, so $key waits until one is posted and has ended; if none will come: {queue-finish $pattern}",
+						pattern, item.Key)
+				}
+			}
+		}
+		for _, entry := range item.After {
+			if isPattern(entry) {
+				asked[entry] = true
+			}
+		}
+	}
+}
+
+func unmatchedPatterns(l *boardpb.Lease) (unmatched []string) {
+	state.Patterns(l.GetAfter(), func(pattern string, bit uint32) {
+		if l.Unmatched&bit != 0 {
+			unmatched = append(unmatched, pattern)
+		}
+	})
+	return unmatched
+}
+
+// noteCancelled is for somebody who posts a backlog again in order to undo a cancel.
+func (a *app) noteCancelled(ctx context.Context, b *client.Board, items []*boardpb.Item) {
+	pattern := patternOf(items)
+	queue, _, _ := b.Queue(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
+	if n := queue.GetCounts().GetCancelled(); n > 0 {
+		a.console.Suggest("note: {word $pattern} has $count, which a post does not bring back; this does: {retry-cancelled $pattern}",
+			pattern, cli.CountOf(n, "cancelled item"))
+	}
+}
