@@ -130,10 +130,16 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 	return lease.attemptWith(AttemptDone, nil), next
 }
 
+// mayHaveEnded tells whether the lease may be over although the command that was to end it returned err.
+func (l *Lease) mayHaveEnded(err error) bool {
+	_, over := overBy(err) // another goroutine may have heard of it first, and be about to end the context
+	return over || l.Context().Err() != nil || survivable(err)
+}
+
 // notCompleted ends an attempt whose completion was refused or got no answer.
 func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	switch {
-	case lease.Context().Err() != nil || survivable(err):
+	case lease.mayHaveEnded(err):
 		return w.lookUp(lease, err)
 	case errors.Is(err, ErrLimitBoardBytes):
 		w.stop(err)
@@ -236,8 +242,7 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 		if p.Generation != lease.Generation() {
 			continue
 		}
-		latest := record.Generation == p.Generation
-		parked := latest && record.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
+		parked := record.Generation == p.Generation && record.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
 		switch p.EndedBy {
 		case boardpb.EndedBy_ENDED_BY_COMPLETED:
 			return lease.attemptWith(AttemptDone, nil)
@@ -245,8 +250,8 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 			if parked {
 				return lease.attemptWith(AttemptParked, errors.New(record.Reason))
 			}
-			if latest && record.FreeTMs > 0 {
-				return lease.attemptWith(AttemptPostponed, RetryAfter(time.Duration(record.FreeTMs-p.EndedTMs)*time.Millisecond, nil))
+			if p.Reason != "" { // only a release with a delay has one, and it outlasts the delay
+				return lease.attemptWith(AttemptPostponed, errors.New(p.Reason))
 			}
 			return lease.attemptWith(AttemptGivenBack, nil)
 		case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:

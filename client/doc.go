@@ -30,7 +30,9 @@
 //
 //   - To post a few items in one commit, or only while you hold a lease, use [Board.Enqueue].
 //   - To claim a key yourself, use [Board.OpenLoop] and [Loop.Claim]. End the lease with [Lease.Complete],
-//     [Lease.Fail] or [Lease.GiveBack].
+//     [Lease.Fail], [Lease.Postpone] or [Lease.GiveBack].
+//   - To steer posted work, use [Board.Cancel], [Board.Retry] and [Board.Edit]. To pause or limit a queue,
+//     use [Board.SetQueue].
 //   - To let a model use the board, offer it [Board.Tools] and run its calls with [Loop.UseTool].
 //   - To pass work through stages, start at [Board.WritePhase].
 //   - To edit shared files, start at [Loop.CreateFile].
@@ -58,6 +60,9 @@
 // last acknowledged renewal was sent. So its context ends no later than the nodes may give the item to
 // somebody else, even if no node can be reached. The board refuses what the old holder writes after that,
 // because it compares lease generations and not clocks.
+//
+// The context also ends when the item is cancelled ([ErrItemCancelled]), or when the attempt is over its time
+// limit ([ErrTimeLimit]).
 //
 // # Promises
 //

@@ -9,11 +9,13 @@ import (
 
 // What the nodes refuse more of, for the comparison with their own numbers.
 const (
-	WindowSize      = windowSize
-	MaxLeases       = maxLeases
-	LoopsPerCommand = loopsPerCommand
-	MaxUntold       = maxUntold
-	MaxReason       = maxReason
+	WindowSize       = windowSize
+	MaxLeases        = maxLeases
+	LoopsPerCommand  = loopsPerCommand
+	MaxUntold        = maxUntold
+	MaxReason        = maxReason
+	MaxSelectedKeys  = maxSelectedKeys
+	MaxAfterPatterns = maxAfterPatterns
 )
 
 // MaxEndpoints bounds what a client knows.

@@ -26,6 +26,9 @@ func TestTheClientsLimitsAreThoseOfTheStateMachine(t *testing.T) {
 		{"leases of a loop", client.MaxLeases, state.MaxLeases},
 		{"endings kept for a loop", client.MaxUntold, state.MaxUntold},
 		{"bytes of a reason", client.MaxReason, state.MaxText},
+		{"keys of a selection", client.MaxSelectedKeys, state.MaxSelectedKeys},
+		{"after patterns of an item", client.MaxAfterPatterns, state.MaxAfterPatterns},
+		{"ms that an item is postponed", int(client.MaxRetryAfter.Milliseconds()), state.MaxLeaseMs},
 		{"ms that a claim waits", int(client.MaxWait.Milliseconds()), state.MaxWaitMs},
 		{"ms that a loop waits for news", int(client.MaxNewsWait.Milliseconds()), state.MaxFileWaitMs},
 	} {

@@ -51,7 +51,7 @@ func (w *worker) postpone(lease *Lease, d time.Duration, cause error) Attempt {
 	switch {
 	case err == nil:
 		return lease.attemptWith(AttemptPostponed, cause)
-	case lease.Context().Err() != nil || survivable(err):
+	case lease.mayHaveEnded(err):
 		return w.lookUp(lease, err)
 	}
 	w.report(fmt.Errorf("%s could not be postponed, so this attempt counts as failed: %w", lease.Key(), err))

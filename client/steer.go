@@ -95,11 +95,13 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 	}
 	// A dry run finds the cycle that only a later step would meet.
 	if rewires := changes.Needs != nil || changes.After != nil; rewires && !items.DryRun {
-		trial := items
-		trial.DryRun, trial.Progress = true, nil
-		if _, err := b.steer(WithIdempotencyKey(ctx, ""), trial, command); err != nil {
+		// Its steps take the first idempotency keys, so a repeat passes it again, even if the item is held by then.
+		trial, key := items, stringFrom(ctx, identityKey)
+		trial.DryRun, trial.Progress = true, func(Steered) { key = stepkey.Next(key) }
+		if _, err := b.steer(ctx, trial, command); err != nil {
 			return Steered{}, err
 		}
+		ctx = WithIdempotencyKey(ctx, key)
 	}
 	return b.steer(ctx, items, command)
 }
@@ -114,9 +116,9 @@ func keyList(keys *[]string) *boardpb.KeyList {
 // steer sends the steps of one operation. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	from, upToRev := "", items.UpToRev
-	for rest := items.Keys; ; {
+	for rest := withoutRepeats(items.Keys); ; {
 		part := rest[:min(len(rest), maxSelectedKeys)]
-		res, err := requireOK(b.Do(ctx, command(&boardpb.Selection{Pattern: items.Pattern, Keys: slices.Compact(slices.Sorted(slices.Values(part))),
+		res, err := requireOK(b.Do(ctx, command(&boardpb.Selection{Pattern: items.Pattern, Keys: slices.Sorted(slices.Values(part)),
 			Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun})))
 		if err != nil {
 			return total, err
