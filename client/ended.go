@@ -34,13 +34,10 @@ const maxUntold = 64
 // told takes the endings an answer carries: each is shown once, through the lease it
 // concerns if this client holds it, and through Config.OnEnded. It reports whether any was news.
 func (b *Board) told(loop string, list []*boardpb.Ended) (news bool) {
-	var losers []*Loop
-	for _, e := range list {
-		id := leaseID{e.Key, e.Generation}
-		if lease := b.lease(id); lease != nil {
-			lease.lose(e.Cause, e.WallMs, false)
-			losers, news = append(losers, lease.loop), true
-		} else if b.show(id) {
+	others := b.loseLeases(list)
+	news = len(others) < len(list)
+	for _, e := range others {
+		if b.show(leaseID{e.Key, e.Generation}) {
 			b.call(Ended{
 				Board: b.name, Loop: loop, Key: e.Key, Generation: e.Generation,
 				Cause: e.Cause, Wall: time.UnixMilli(e.WallMs).UTC(),
@@ -48,12 +45,26 @@ func (b *Board) told(loop string, list []*boardpb.Ended) (news bool) {
 			news = true
 		}
 	}
+	return news
+}
+
+// loseLeases ends the leases of this handle that a list of endings names, and returns the other endings.
+func (b *Board) loseLeases(list []*boardpb.Ended) (others []*boardpb.Ended) {
+	var losers []*Loop
+	for _, e := range list {
+		if lease := b.lease(leaseID{e.Key, e.Generation}); lease != nil {
+			lease.lose(e.Cause, e.WallMs, false)
+			losers = append(losers, lease.loop)
+		} else {
+			others = append(others, e)
+		}
+	}
 	if len(list) >= maxUntold { // the board may have left older endings out
 		for _, l := range slices.Compact(losers) {
 			l.doubtLeases()
 		}
 	}
-	return news
+	return others
 }
 
 // doubtLeases has every lease of the loop confirmed by a heartbeat.

@@ -79,11 +79,7 @@ func (b *Board) readEndings(loops []string) (known bool) {
 			if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) {
 				refused.Store(true)
 			}
-			for _, e := range ended {
-				if lease := b.lease(leaseID{e.Key, e.Generation}); lease != nil {
-					lease.lose(e.Cause, e.WallMs, false)
-				}
-			}
+			b.loseLeases(ended)
 		})
 	}
 	reads.Wait()

@@ -162,7 +162,7 @@ func TestUntilEmptyNamesTheStepForEachCause(t *testing.T) {
 		b.cancel("jobs/dropped")
 		b.cancel("jobs/unwanted")
 		err := b.work(client.WorkOptions{UntilEmpty: true, MaxAttempts: 1}, alwaysFails, "jobs/broken 1 parked")
-		const want = "the remaining items of jobs/* cannot succeed: 1 parked, 2 stuck; fix and retry jobs/broken; " +
+		const want = "the remaining items of jobs/* cannot succeed: 1 parked, 2 stuck; fix and retry or unpark jobs/broken; " +
 			"retry the cancelled jobs/dropped, or cancel the dependents too; no item matches an after pattern of jobs/report, so post one or finish that queue"
 		if err == nil || err.Error() != want {
 			t.Errorf("Work returned %v", err)

@@ -28,7 +28,7 @@ func (e *StuckError) Error() string {
 			text += fmt.Sprintf(format, strings.Join(keys[status], ", "))
 		}
 	}
-	step(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry %s")
+	step(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry or unpark %s") // below feature level 3 there is only unpark
 	step(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
 	step(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
 	return text
