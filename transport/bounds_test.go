@@ -35,6 +35,38 @@ func TestASessionAboveTheLimitIsRefusedUntilAnotherEnds(t *testing.T) {
 	})
 }
 
+func TestMetricsCountCancelledItemsAndQueueRules(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		registry := prometheus.NewRegistry()
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Metrics = registry }})
+		s := openSession(t, as(t, c, "lead", 0))
+		for i, cmd := range []*boardpb.Command{
+			set("claims/a", "1"),
+			{Op: &boardpb.Command_CancelItems{CancelItems: &boardpb.CancelItems{Items: &boardpb.Selection{Pattern: "claims/a"}}}},
+			{Op: &boardpb.Command_QueueSet{QueueSet: &boardpb.QueueSet{Pattern: "claims/*", Paused: new(true), MaxRunning: new(uint32(1))}}},
+		} {
+			if r := s.apply(uint64(i+1), cmd); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+				t.Fatal(r)
+			}
+		}
+		families, err := registry.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := map[string]float64{}
+		for _, family := range families {
+			for _, m := range family.Metric {
+				if name := family.GetName(); (name == "raftboard_claims" || name == "raftboard_queue_rules") && m.Gauge.GetValue() > 0 {
+					got[m.Label[1].GetValue()] = m.Gauge.GetValue()
+				}
+			}
+		}
+		if want := "map[cancelled:1 limited:1 paused:1]"; fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s", got, want)
+		}
+	})
+}
+
 func TestMetricsAddUpTheBoardsBeyondFifty(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		registry := prometheus.NewRegistry()

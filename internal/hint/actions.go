@@ -70,7 +70,7 @@ var Actions = map[string]Action{
 	"retry-done":        {"retry", "$1 --status done", onBoard, `POST /items/retry with {"key":$1,"status":"done"}`},
 	"edit":              {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
 	"unassign":          {"edit", "$1 --for=", onBoard, `POST /items/edit with {"key":$1,"for":""}`},
-	"queue-list":        {"queue list", "[$1]", readsBoard, "GET /queues"},
+	"queue-list":        {"queue list", "[$1]", readsBoard, "GET /queues[?pattern=$1]"},
 	"queue-resume":      {"queue resume", "$1", onBoard, `POST /queues with {"pattern":$1,"paused":false}`},
 	"queue-limit":       {"queue limit", "$1", onBoard, `POST /queues with {"pattern":$1}`},
 	"queue-open":        {"queue open", "$1", onBoard, `POST /queues with {"pattern":$1,"open":true}`},

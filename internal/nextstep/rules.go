@@ -66,6 +66,22 @@ var rules = []rule{
 	{after: "not_active", when: func(r refusal) bool { return r.File != nil }, step: "correct_input",
 		tool: "Use a path instead of an id, leave out stay, and " + again},
 
+	// Steered items and queues. The board's own hints name the commands and routes.
+	{after: lostLease, when: func(r refusal) bool { return r.Status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, step: "other_work",
+		say:  "it was cancelled, so stop this work; {why $key} says who cancelled it",
+		tool: "It was cancelled, so stop this work. To take other work, call {bb_claim} with next"},
+	{after: "not_ready", when: field(boardpb.FieldCancelled, boardpb.FieldAssigned), step: "other_work"},
+	{after: "not_ready timeout", when: field(boardpb.FieldPaused), step: "wait",
+		tool: "An orchestrator or an operator ends the pause. To wait for that, " + again + " with wait"},
+	{after: "not_ready timeout", when: field(boardpb.FieldRunningLimit, boardpb.FieldRateLimit), step: "wait",
+		tool: "To wait for your turn, " + again + " with wait"},
+	{after: "timeout", when: func(r refusal) bool { return r.Open && r.Namespace == "" }, step: "wait",
+		tool: "More work is coming, because the queue is open. To keep waiting, " + again + " with wait"},
+	{after: "timeout", when: field(boardpb.FieldAssigned), step: "other_work", tool: "To see whether any work is left for you, call {bb_claims}"},
+	{after: "timeout", when: field(boardpb.FieldFinished), step: "stop", tool: "No more work is coming, so you can stop. To check, " + look},
+	{after: "wrong_state", when: field(boardpb.FieldCancelled, "if_generation"), step: "look"},
+	{after: "too_large", when: field("rules"), step: "make_room"},
+
 	// Locks and claims.
 	{after: "held", when: func(r refusal) bool { return r.RetryAfterMs > 0 }, step: "retry",
 		say: "try again in $seconds s", tool: waitAWhile},
@@ -104,6 +120,8 @@ var rules = []rule{
 		shell: "nobody can claim it now; {why $key} shows the reason",
 		http:  "nobody can claim it now; take other work: {claim-next $siblings}",
 		tool:  "Nobody can claim it now. To take other work, call {bb_claim} with next"},
+	{after: "no_lease", when: func(r refusal) bool { return r.YourLease.GetCause() == boardpb.EndedBy_ENDED_BY_TIME_LIMIT }, step: "claim",
+		tool: "Stop this attempt. To begin another, call {bb_claim} with key $key"},
 	{after: "no_lease", when: heldByAnother, step: "other_work",
 		say: "$holder holds it; take other work: {claim-next $siblings}"},
 	{after: "no_lease", when: func(r refusal) bool { return r.YourGeneration == 0 }, step: "claim",
@@ -127,6 +145,9 @@ var rules = []rule{
 		tool: "Nested items are ready. To take one, call {bb_claim} with next $nested"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Parked > 0 }, step: "ask_operator",
 		tool: "Tell your user: parked items, and those that need them, wait until somebody unparks them. To see why, call {bb_claims} with status parked"},
+	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Blocked > 0 && r.Counts.Cancelled > 0 }, step: "ask_operator",
+		say:  "an item that needs a cancelled one waits until somebody retries that; {why KEY} shows what a blocked item needs",
+		tool: "Tell your user: an item that needs a cancelled one waits until somebody retries that. To see what blocks each, call {bb_claims} with status blocked"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Blocked == 0 }, step: "stop",
 		shell: "no work is left, so you can stop; --wait 5m waits for new items",
 		http:  "no work is left, so you can stop; wait_ms waits for new items", tool: "No work is left, so you can stop. To check, " + look},
@@ -148,7 +169,9 @@ var rules = []rule{
 	{after: "not_found", when: keyPrefix("msg:"), step: "look",
 		shell: "{transcript-show} has the numbers of the messages, --desk those of another desk", http: "{transcript-show} has the numbers of the messages"},
 	{after: "not_found", when: keyPrefix("lease:"), step: "look", say: "{claims} shows who holds what"},
-	{after: "not_found", when: func(r refusal) bool { return ofPlainKey(r) && strings.Contains(r.Key, "/") && r.Field != "needs" },
+	{after: "not_found", when: func(r refusal) bool {
+		return ofPlainKey(r) && strings.Contains(r.Key, "/") && !field("needs", "after")(r)
+	},
 		step: "look", shell: "{list $siblings} shows what is there"}, // a token may not reach the whole board
 	{after: "wrong_state", when: both(ofPhase, field("completed")), step: "look",
 		say:  "to change it, its owner or a supervisor reopens it first: {phase-reopen $id}",

@@ -39,7 +39,8 @@ func TestEveryRuleNamesKnownRefusalsAndArguments(t *testing.T) {
 }
 
 func TestNoRefusalOverHTTPNamesACommand(t *testing.T) {
-	for _, field := range []string{"", "owner", "members", "parked", "blocked", "full", "phases", "inputs", "parent", "credential c", "posted", "no_item", "input", "needed_result"} {
+	for _, field := range []string{"", "owner", "members", "parked", "blocked", "full", "phases", "inputs", "parent", "credential c", "posted", "no_item", "input", "needed_result",
+		"cancelled", "assigned", "paused", "running_limit", "rate_limit", "finished", "poster", "cycle", "after", "item", "rules"} {
 		for _, key := range []string{"", "claims/a", "file:f-1", "phase:p", "msg:1"} {
 			var results []*boardpb.Result
 			for code := range boardpb.Code_name {

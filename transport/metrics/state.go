@@ -145,6 +145,7 @@ func (o out) raft(s node.Status, nameOf func(string) string) {
 type totals struct {
 	keys, bytes, memory, loops                 uint64
 	free, held, delayed, blocked, parked, done uint64
+	cancelled, paused, limited, open           uint64
 	expired, rejected, crossReads, conflict    uint64
 	fullness                                   float64
 }
@@ -160,6 +161,12 @@ func totalsOf(b *fsmstate.Board) totals {
 	for _, n := range b.Counts() {
 		t.free, t.held, t.delayed = t.free+n.GetReady(), t.held+n.GetHeld(), t.delayed+n.GetDelayed()
 		t.blocked, t.parked, t.done = t.blocked+n.GetBlocked(), t.parked+n.GetParked(), t.done+n.GetDone()
+		t.cancelled += n.GetCancelled()
+	}
+	for _, r := range b.RuleStates() {
+		t.paused += uint64(oneIf(r.Paused))
+		t.limited += uint64(oneIf(r.MaxRunning > 0 || r.Rate.GetCount() > 0))
+		t.open += uint64(oneIf(r.Open))
 	}
 	b.Loops(func(_ string, l *boardpb.Loop) bool {
 		if l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE {
@@ -173,7 +180,8 @@ func totalsOf(b *fsmstate.Board) totals {
 func (t *totals) add(b totals) {
 	t.keys, t.bytes, t.loops = t.keys+b.keys, t.bytes+b.bytes, t.loops+b.loops
 	t.free, t.held, t.delayed, t.parked, t.done = t.free+b.free, t.held+b.held, t.delayed+b.delayed, t.parked+b.parked, t.done+b.done
-	t.blocked, t.memory = t.blocked+b.blocked, t.memory+b.memory
+	t.blocked, t.cancelled, t.memory = t.blocked+b.blocked, t.cancelled+b.cancelled, t.memory+b.memory
+	t.paused, t.limited, t.open = t.paused+b.paused, t.limited+b.limited, t.open+b.open
 }
 
 func (o out) board(name string, t totals) {
@@ -184,8 +192,12 @@ func (o out) board(name string, t totals) {
 	for _, c := range []struct {
 		state string
 		n     uint64
-	}{{"free", t.free}, {"held", t.held}, {"delayed", t.delayed}, {"blocked", t.blocked}, {"parked", t.parked}, {"done", t.done}} {
+	}{{"free", t.free}, {"held", t.held}, {"delayed", t.delayed}, {"blocked", t.blocked}, {"parked", t.parked}, {"done", t.done},
+		{"cancelled", t.cancelled}} {
 		o.gauge("raftboard_claims", "Work items by state.", float64(c.n), "board", name, "state", c.state)
+	}
+	for kind, n := range map[string]uint64{"paused": t.paused, "limited": t.limited, "open": t.open} {
+		o.gauge("raftboard_queue_rules", "Queue rules that pause, limit or keep open; one rule may do all three.", float64(n), "board", name, "kind", kind)
 	}
 }
 

@@ -23,6 +23,9 @@ const maxElements = 100_000
 // verbatim is a body that need not be JSON. Its handler checks it.
 type verbatim []byte
 
+// oneOrMore is a list of words. A single word may stand without the brackets.
+type oneOrMore []string
+
 // decodeBody reads the body as JSON whatever its content type says, because `curl -d` calls it a
 // form. Unlike encoding/json, it refuses repeated members, names in the wrong case and broken text.
 func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
@@ -107,6 +110,8 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 	case kind == reflect.Slice && raw[0] == '[':
 		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
 		return eachElement(path, raw, func(path, _ string, raw []byte) error { return f.decodeJSON(path, raw, appendZero(v)) })
+	case v.Type() == reflect.TypeFor[oneOrMore]() && raw[0] == '"':
+		return f.decodeJSON(path, raw, appendZero(v))
 	case kind == reflect.Map && raw[0] == '{':
 		v.Set(reflect.MakeMap(v.Type()))
 		return eachElement(path, raw, func(path, name string, raw []byte) error {

@@ -19,6 +19,8 @@ func claimRoutes() group {
 			handler: handle(claim), answer: "...Grant lease? attempt?:int results?:[Grant]"},
 		{method: "GET", path: onBoard + "/claims", id: "listClaims", summary: "List held leases, or items in another state",
 			handler: handle(listClaims), answer: "rev:int claims:[Claim] has_more?:bool next?"},
+		{method: "POST", path: onBoard + "/claims/ended", id: "listEndedClaims", summary: "Ask which of your leases were taken from you; this changes nothing",
+			handler: handle(listEnded), answer: "rev:int ended:[EndedClaim]"},
 		{method: "POST", path: one + "/heartbeat", id: "renewClaim", summary: "Renew a lease",
 			handler: handle(renewClaim), answer: "Result"},
 		{method: "POST", path: one + "/complete", id: "completeClaim", summary: "Store a result and mark the item as done, and optionally claim the next",
@@ -28,9 +30,10 @@ func claimRoutes() group {
 		{method: "POST", path: one + "/release", id: "releaseClaim", summary: "Give a lease back",
 			handler: handle(releaseClaim), answer: "Result"},
 	}, shapes: map[string]string{
-		"Grant":     "...Result loop lease attempt:int input?:any input_gone?:bool",
-		"NextClaim": "...Grant loop? lease? attempt?:int",
-		"Claim":     "...Lease lease?",
+		"Grant":      "...Result loop lease attempt:int input?:any input_gone?:bool",
+		"NextClaim":  "...Grant loop? lease? attempt?:int",
+		"EndedClaim": "lease ...Ended",
+		"Claim":      "...Lease lease?",
 	}}
 }
 
@@ -43,6 +46,7 @@ func claim(q *request, in *struct {
 	Wait     int64    `json:"wait_ms" doc:"How long to wait in line, at most 600000."`
 	Takeover bool     `json:"takeover" doc:"End a lease that another loop of yours has on the key."`
 	Attempts uint32   `json:"max_attempts" doc:"Park the item if this attempt has this number or a higher one, and ends without a completion or a refund."`
+	Limit    int64    `json:"time_limit_ms" doc:"The attempt fails this long after the grant, even if you renew the lease."`
 	BodyLoop string   `json:"loop" doc:"The same as the parameter. A claim without a loop or agent name gets a loop of its own."`
 }) (jsonform.Object, error) {
 	if in.Loop != "" && in.BodyLoop != "" {
@@ -50,11 +54,15 @@ func claim(q *request, in *struct {
 	}
 	who := q.who(inLoop{Loop: cmp.Or(in.Loop, in.BodyLoop)})
 	grants, res, err := q.loops.Claim(q.ctx, who,
-		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover, MaxAttempts: in.Attempts})
+		lease.Request{Key: in.Key, Keys: in.Keys, Next: in.Next, TTLMs: in.TTL, WaitMs: in.Wait, Takeover: in.Takeover, MaxAttempts: in.Attempts,
+			TimeLimitMs: in.Limit})
 	switch {
 	case err != nil:
 		return nil, err
 	case len(grants) == 0:
+		if in.Wait > 0 && q.knowsNoCancel() {
+			endWaitForCancelled(res)
+		}
 		return nil, refuse(res)
 	case len(in.Keys) == 0:
 		return grantJSON(grants[0]), nil
@@ -80,8 +88,8 @@ type itemPage struct {
 func listClaims(q *request, in *struct {
 	itemPage
 	Pattern     string   `query:"pattern" doc:"The default is every leased namespace."`
-	States      []string `query:"state" enum:"held free parked done" doc:"The default is held."`
-	Status      []string `query:"status" enum:"ready delayed blocked" doc:"Only free items with this status."`
+	States      []string `query:"state" enum:"held free parked cancelled done" doc:"The default is held."`
+	Status      []string `query:"status" enum:"ready delayed blocked cancelled" doc:"Only items with this status."`
 	Holder      string   `query:"holder" doc:"Only what this principal holds or has completed."`
 	MinAttempts uint32   `query:"min_attempts" doc:"Only items that were granted at least this often."`
 	Reclaimable bool     `query:"reclaimable" doc:"Only leases that ran out, the oldest first."`
@@ -90,17 +98,30 @@ func listClaims(q *request, in *struct {
 	query := &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: in.Holder, Reclaimable: in.Reclaimable, ExpiringWithinMs: in.Expiring,
 		Limit: in.Limit, After: in.After}
 	if len(in.Status) > 0 && len(in.States) == 0 && !in.Reclaimable {
-		in.States = []string{"free"}
+		for _, status := range in.Status {
+			if status != "cancelled" {
+				status = "free"
+			}
+			in.States = append(in.States, status)
+		}
 	}
 	for _, state := range in.States {
+		if state == "cancelled" {
+			state = "parked" // the board gives both the same state
+		}
 		query.States = append(query.States, boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(state)]))
 	}
+	query.States = slices.Compact(slices.Sorted(slices.Values(query.States)))
 	page, read, err := q.board.Leases(q.ctx, query, q.readOptions(in.reading))
 	if err != nil {
 		return nil, err
 	}
 	rows := slices.DeleteFunc(page.Leases, func(row *wirepb.LeaseRow) bool {
-		return row.Lease.Attempts < in.MinAttempts || len(in.Status) > 0 && !slices.Contains(in.Status, row.Lease.Status().Word())
+		status := row.Lease.Status().Word()
+		if row.Lease.State == boardpb.LeaseState_LEASE_STATE_PARKED && !slices.Contains(in.States, status) && !q.knowsNoCancel() {
+			return true
+		}
+		return row.Lease.Attempts < in.MinAttempts || len(in.Status) > 0 && !slices.Contains(in.Status, status)
 	})
 	o := jsonform.Obj("rev", read.Rev, "claims", jsonform.Each(rows, q.claimJSON))
 	o.AddSet("has_more", page.Next != "")
@@ -152,6 +173,7 @@ func completeClaim(q *request, in *struct {
 	Next       string       `json:"next" doc:"A pattern whose next item is claimed in the same commit. You hold one if the answer's claim has a lease."`
 	TTL        *int64       `json:"ttl_ms" doc:"The ttl_ms of that claim."`
 	Attempts   uint32       `json:"max_attempts" doc:"The max_attempts of that claim."`
+	Limit      int64        `json:"time_limit_ms" doc:"The time_limit_ms of that claim."`
 }) (jsonform.Object, error) {
 	if in.TTL != nil && in.Next == "" {
 		return nil, badRequest("ttl_ms", "name a pattern in next", "ttl_ms is for the claim of the next item")
@@ -159,13 +181,16 @@ func completeClaim(q *request, in *struct {
 	if in.Attempts != 0 && in.Next == "" {
 		return nil, badRequest("max_attempts", "name a pattern in next", "max_attempts is for the claim of the next item")
 	}
+	if in.Limit != 0 && in.Next == "" {
+		return nil, badRequest("time_limit_ms", "name a pattern in next", "time_limit_ms is for the claim of the next item")
+	}
 	var done lease.Completed
 	o, err := in.write(q, func(who lease.Caller, h lease.Handle) (_ *boardpb.Result, err error) {
 		op := &boardpb.Complete{Result: in.Result, ResultsKey: in.ResultsKey, Cites: in.Cites}
 		if in.Next == "" {
 			return q.loops.Complete(q.ctx, who, h, op)
 		}
-		op.Next = &boardpb.ClaimNext{Pattern: in.Next, DurationMs: in.TTL, MaxAttempts: in.Attempts}
+		op.Next = &boardpb.ClaimNext{Pattern: in.Next, DurationMs: in.TTL, MaxAttempts: in.Attempts, TimeLimitMs: in.Limit}
 		done, err = q.loops.CompleteAndClaimNext(q.ctx, who, h, op)
 		return done.Result, err
 	})
@@ -186,7 +211,7 @@ func failClaim(q *request, in *struct {
 	onClaim
 	Reason     string `json:"reason" doc:"The next claimant is told this."`
 	RetryAfter int64  `json:"retry_after_ms" doc:"How long nobody can claim the item."`
-	Park       bool   `json:"park" doc:"Take the item out of the queue until somebody unparks it."`
+	Park       bool   `json:"park" doc:"Take the item out of the queue until somebody retries it."`
 }) (jsonform.Object, error) {
 	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		return q.loops.Fail(q.ctx, who, h, &boardpb.Fail{Reason: in.Reason, RetryAfterMs: in.RetryAfter, Park: in.Park})
@@ -195,9 +220,13 @@ func failClaim(q *request, in *struct {
 
 func releaseClaim(q *request, in *struct {
 	onClaim
-	Refund bool `json:"refund" doc:"Do not count this claim as an attempt."`
+	Refund     bool  `json:"refund" doc:"Do not count this claim as an attempt."`
+	RetryAfter int64 `json:"retry_after_ms" doc:"How long nobody can claim the item. With it, this claim never counts as an attempt."`
 }) (jsonform.Object, error) {
 	return in.write(q, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
+		if in.RetryAfter != 0 {
+			return q.loops.Postpone(q.ctx, who, h, in.RetryAfter)
+		}
 		return q.loops.Release(q.ctx, who, h, in.Refund)
 	})
 }

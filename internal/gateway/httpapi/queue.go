@@ -13,6 +13,7 @@ import (
 
 func queueRoutes() group {
 	const requeued = "...Result count:int skipped?:int dry_run?:bool"
+	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
 			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int"},
@@ -22,15 +23,26 @@ func queueRoutes() group {
 			handler: handle(reopenItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/unpark", id: "unparkItems", summary: "Make parked items claimable again",
 			handler: handle(unparkItems), answer: requeued},
-		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Make delayed items claimable now",
-			handler: handle(retryItems), answer: requeued},
+		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
+			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int"},
+		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
+			handler: handle(cancelItems), answer: steered},
+		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
+			handler: handle(editItems), answer: steered},
+		{method: "GET", path: onBoard + "/queues", id: "listQueueRules", summary: "List the rules of queues, with the counts of their items",
+			handler: handle(listRules), answer: "rev:int rules:[Rule]"},
+		{method: "POST", path: onBoard + "/queues", id: "setQueueRule", summary: "Pause, resume, limit, open or finish a queue",
+			handler: handle(setRule), answer: "outcome changed:int replayed?:bool rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/queue", id: "getQueue", summary: "Count items by status",
-			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim]"},
+			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule]"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
+		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason?
+			changed_at?:time counts?:Counts`,
+		"Rate":           "count:int per_ms:int",
 		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int",
 		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int",
 	}}
@@ -42,6 +54,8 @@ type newItem struct {
 	Priority *uint32      `json:"priority" doc:"From 0, which is claimed first, to 9. The default is 5."`
 	Delay    int64        `json:"delay_ms" doc:"How long nobody can claim the item."`
 	Needs    []string     `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
+	After    []string     `json:"after" doc:"Keys and patterns of the items that must have ended first, whether done, parked or cancelled."`
+	For      string       `json:"for" doc:"The only principal that can claim the item."`
 	Expected uint32       `json:"expected_dependents" doc:"How many items of later requests will need this one. keep_done spares it until they are posted."`
 	Source   string       `json:"source" doc:"Where the value comes from."`
 	Summary  string       `json:"summary" doc:"What the value says, on one line."`
@@ -75,7 +89,7 @@ func postItems(q *request, in *struct {
 			return nil, badRequest("value", "give every item a value, which may be null", "the item %.256q has no value", it.Key)
 		}
 		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
-			ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites})
+			After: it.After, Assignee: it.For, ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites})
 	}
 	held, err := q.parseLease(in.Lease)
 	if err != nil {
@@ -88,7 +102,8 @@ func postItems(q *request, in *struct {
 	}
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
-	if errors.Is(err, client.ErrNotActive) && single && in.Priority == nil && in.Delay == 0 && len(in.Needs) == 0 && !in.SkipExisting && in.Backlog == nil {
+	plain := in.Priority == nil && in.Delay == 0 && len(in.Needs)+len(in.After) == 0 && in.For == ""
+	if errors.Is(err, client.ErrNotActive) && single && plain && !in.SkipExisting && in.Backlog == nil {
 		// Creating its key also posts an item. Feature level 1 knows no other way, nor does level 2 under a lease.
 		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
 		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
@@ -107,11 +122,16 @@ func getQueue(q *request, in *struct {
 	queuePattern
 	reading
 }) (jsonform.Object, error) {
-	got, read, err := q.board.Queue(q.ctx, in.Pattern, q.readOptions(in.reading))
+	opts := q.readOptions(in.reading)
+	got, read, err := q.board.Queue(q.ctx, in.Pattern, opts)
+	if err == nil && q.knowsNoCancel() {
+		err = q.cancelledAsParked(in.Pattern, got, opts)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs)), nil
+	o := jsonform.Obj("rev", read.Rev, "counts", jsonform.Counts(got.Counts), "stuck", got.Stuck, "parked", q.claimsJSON(got.Parked, read.TMs))
+	return append(o, jsonform.QueueSteering(got)...), nil
 }
 
 func listResults(q *request, in *struct {
@@ -149,17 +169,22 @@ func listResults(q *request, in *struct {
 func purgeItems(q *request, in *struct {
 	Pattern     string `json:"pattern" required:"true" doc:"The items, or owned keys, to look at."`
 	Parked      bool   `json:"parked" doc:"Remove parked items instead of done ones."`
+	Cancelled   bool   `json:"cancelled" doc:"Remove cancelled items instead of done ones."`
 	OlderThan   int64  `json:"older_than_ms" doc:"Remove only what ended at least this long ago."`
 	KeepResults bool   `json:"keep_results" doc:"Leave results and partial work that have keys of their own."`
 	DryRun      bool   `json:"dry_run" doc:"Only count."`
 }) (jsonform.Object, error) {
+	if in.Parked && in.Cancelled {
+		return nil, badRequest("cancelled", "send a request for each", "a purge removes either parked or cancelled items")
+	}
 	state := boardpb.LeaseState_LEASE_STATE_DONE
-	if in.Parked {
+	if in.Parked || in.Cancelled {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
 	var total client.Purged
 	for key, after := q.idempotencyKey, ""; ; key = stepkey.Next(key) {
-		op := &boardpb.Purge{Pattern: in.Pattern, State: state, OlderThanMs: in.OlderThan, KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
+		op := &boardpb.Purge{Pattern: in.Pattern, State: state, Cancelled: in.Cancelled, OlderThanMs: in.OlderThan,
+			KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
 		res, err := q.bulkStep(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
 		if err != nil {
 			return nil, partlyDone(err, after != "" && !in.DryRun)

@@ -29,9 +29,10 @@ type itemSelection struct {
 }
 
 type itemFilter struct {
-	Pattern string  `json:"pattern" doc:"All matching items that are in the state that the route ends."`
+	Pattern string  `json:"pattern" doc:"All matching items that the route can change."`
 	Holder  string  `json:"holder" doc:"Only what this principal holds or has completed."`
 	Text    string  `json:"text" doc:"Only items that GET /search finds by this text."`
+	Failure string  `json:"failure" doc:"Only the items of this group of GET /failures."`
 	Expect  *uint64 `json:"expect" doc:"How many items you expect to match. With another count, nothing changes."`
 	DryRun  bool    `json:"dry_run" doc:"Only count."`
 }
@@ -62,10 +63,27 @@ func unparkItems(q *request, in *itemSelection) (jsonform.Object, error) {
 	})
 }
 
-func retryItems(q *request, in *itemSelection) (jsonform.Object, error) {
-	return in.requeue(q, "delayed", func(key string, generation *uint64) *boardpb.Command {
+// addStatus is for a caller who expects POST /items/retry to do what the command retry does.
+const addStatus = `without a status, this route only ends delays; to retry parked, cancelled or done items, add "status":["parked"] or another status`
+
+func endDelays(q *request, in itemSelection) (jsonform.Object, error) {
+	o, err := in.requeue(q, "delayed", func(key string, generation *uint64) *boardpb.Command {
 		return &boardpb.Command{Op: &boardpb.Command_Unpark{Unpark: &boardpb.Unpark{Key: key, IfGeneration: generation, Delayed: true}}}
 	})
+	if err == nil {
+		if in.DryRun || in.Expect != nil && *in.Expect == 0 {
+			o.Add("hint", addStatus)
+		}
+		return o, nil
+	}
+	if res := proto.CloneOf(resultOf(err)); res.Field == "expect" {
+		res.Hint += "; " + addStatus
+		return nil, refuse(res)
+	} else if res.Code == boardpb.Code_CODE_WRONG_STATE && slices.Contains([]string{"parked", "cancelled", "done"}, res.Field) {
+		res.Hint = addStatus
+		return nil, refuse(res)
+	}
+	return nil, err
 }
 
 // requeue sends a command for each selected item that is in a state.
@@ -79,19 +97,19 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 	case in.Expect == nil && !in.DryRun:
 		return nil, badRequest("expect", `ask for the count with "dry_run":true`, "a filter needs expect, the number of items that it should match")
 	}
-	items, err := in.list(q, state)
+	items, _, err := in.list(q, state)
 	if err != nil || in.DryRun {
 		return jsonform.Obj("outcome", "ok", "count", len(items), "dry_run", true), err
 	}
 	count := uint64(len(items))
-	expected, mark, err := in.markFirstTry(q, state, count == *in.Expect)
+	expected, mark, err := markFirstTry(q, in.describe(state), count == *in.Expect)
 	if err != nil {
 		return nil, err
 	}
 	if !expected {
-		return nil, refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: "expect", Got: count, Replayed: mark.GetReplayed(),
-			Message: fmt.Sprintf("the filter did not match the expected %d items, so nothing was changed; it matches %d now", *in.Expect, count),
-			Hint:    "look at them with GET /claims, and send a new request with their count"})
+		res := unexpectedCount(*in.Expect, count)
+		res.Replayed = mark.GetReplayed()
+		return nil, refuse(res)
 	}
 	if mark.GetReplayed() {
 		if items, err = unchangedSince(q, items, mark); err != nil {
@@ -105,15 +123,30 @@ func (in itemSelection) requeue(q *request, state string, command func(key strin
 	return o, err
 }
 
-func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, err error) {
+func unexpectedCount(expected, count uint64) *boardpb.Result {
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Field: "expect", Got: count,
+		Message: fmt.Sprintf("the filter did not match the expected %d items, so nothing was changed; it matches %d now", expected, count),
+		Hint:    "look at them with GET /claims, and send a new request with their count"}
+}
+
+// describe tells one request from another. Without a failure it gives the text of version 0.2.0, whose nodes may get the repeat.
+func (in itemFilter) describe(state string) string {
+	return fmt.Sprintf("%s %q %q %q %d", state, in.Pattern, in.Text, in.Holder, *in.Expect) + in.Failure
+}
+
+// list finds the items of a status, or of any if that is "". rev is that of the first page.
+func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, rev uint64, err error) {
 	for after := ""; ; {
-		query := &wirepb.SearchQuery{Pattern: in.Pattern, Holder: in.Holder, Text: in.Text, Status: state, Limit: 1000, After: after}
-		page, _, err := q.board.Search(inprocess.Patient(q.ctx), query, client.ReadOptions{})
+		query := &wirepb.SearchQuery{Pattern: in.Pattern, Holder: in.Holder, Text: in.Text, Failure: in.Failure, Status: state, Limit: 1000, After: after}
+		page, read, err := q.board.Search(inprocess.Patient(q.ctx), query, client.ReadOptions{})
+		rev = cmp.Or(rev, read.Rev)
 		for _, row := range page.GetRows() {
-			items = append(items, row.Lease.Lease)
+			if row.Lease != nil { // a search without a status also finds plain keys
+				items = append(items, row.Lease.Lease)
+			}
 		}
 		if after = page.GetNext(); after == "" {
-			return items, err
+			return items, rev, err
 		}
 	}
 }
@@ -121,11 +154,11 @@ func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, err
 // markFirstTry lets one idempotency key cover any number of items. Under that key it opens a loop
 // whose label says whether the count was as expected. A retry learns the first try's verdict from
 // which of the two labels the board accepts, and its revision from the replayed answer.
-func (in itemFilter) markFirstTry(q *request, state string, expected bool) (verdict bool, mark *boardpb.Result, err error) {
+func markFirstTry(q *request, request string, expected bool) (verdict bool, mark *boardpb.Result, err error) {
 	if q.idempotencyKey == "" {
 		return expected, nil, nil
 	}
-	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q %d", state, in.Pattern, in.Text, in.Holder, *in.Expect))
+	digest := sha256.Sum256([]byte(request))
 	for _, verdict = range []bool{expected, !expected} {
 		op := &boardpb.LoopOpen{TtlMs: 1, Label: fmt.Sprintf("requeue %.8x, count as expected: %t", digest, verdict)}
 		mark, err = q.bulkStep(q.idempotencyKey, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
@@ -181,7 +214,7 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 // prerequisitesFirst splits items into parts that can be sent at once. A dependent that came back before
 // its prerequisite would run on the old result. A prerequisite is always posted before its dependents.
 func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
-	slices.SortStableFunc(items, func(a, b *boardpb.Lease) int { return cmp.Compare(a.PostedPos, b.PostedPos) })
+	slices.SortStableFunc(items, byPosting)
 	var inPart map[string]bool
 	for _, l := range items {
 		if inPart == nil || len(inPart) == requeueAtOnce || slices.ContainsFunc(l.Needs, func(key string) bool { return inPart[key] }) {
@@ -191,6 +224,8 @@ func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
 	}
 	return parts
 }
+
+func byPosting(a, b *boardpb.Lease) int { return cmp.Compare(a.PostedPos, b.PostedPos) }
 
 // bulkStep sends one of a request's many commands, at the rate that the caller is allowed.
 func (q *request) bulkStep(key string, cmd *boardpb.Command) (*boardpb.Result, error) {

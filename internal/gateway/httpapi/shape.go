@@ -96,6 +96,8 @@ func (f *field) schema(t reflect.Type) object {
 		return typeSchema("any")
 	case t.Kind() == reflect.Pointer:
 		return f.schema(t.Elem())
+	case t == reflect.TypeFor[oneOrMore]():
+		return object{"anyOf": []object{f.schema(reflect.TypeFor[[]string]()), f.schema(t.Elem())}}
 	case t.Kind() == reflect.Slice:
 		return object{"type": "array", "items": f.schema(t.Elem())}
 	case t.Kind() == reflect.Map:

@@ -32,6 +32,7 @@ type Request struct {
 	Takeover bool // end the lease of another loop of the same principal
 
 	MaxAttempts uint32 // 0: no limit
+	TimeLimitMs int64  // 0: no limit
 }
 
 func (r Request) check() error {
@@ -199,10 +200,10 @@ func (c *claim) sendCurrent(ctx context.Context) (*boardpb.Result, error) {
 		return c.sendCompletion(ctx)
 	}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: c.Key, Keys: c.Keys, Takeover: c.Takeover,
-		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts}}}
+		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts, TimeLimitMs: c.TimeLimitMs}}}
 	if c.Next != "" {
 		cmd.Op = &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: c.Next, After: c.after,
-			DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts}}
+			DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts, TimeLimitMs: c.TimeLimitMs}}
 	}
 	return c.send(ctx, c.loop, c.key, cmd)
 }

@@ -39,6 +39,12 @@ func (ls *Loops) Release(ctx context.Context, who Caller, h Handle, refund bool)
 	return res, err
 }
 
+// Postpone gives the item back for later, and the attempt does not count. It needs feature level 3.
+func (ls *Loops) Postpone(ctx context.Context, who Caller, h Handle, retryAfterMs int64) (*boardpb.Result, error) {
+	op := &boardpb.Release{Key: h.Key, Generation: h.Generation, RetryAfterMs: retryAfterMs}
+	return ls.Do(ctx, who, h, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
+}
+
 // Do sends a write that names the lease, under the lease's loop. If that loop is gone, it asks
 // under another. The board then replays its first answer to a retry, and otherwise says what became
 // of the lease instead of naming a loop that the caller never opened.

@@ -76,6 +76,14 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 	if r.ValueGone {
 		out.add("(prerequisites may be left out; bb_claim with this key alone lists them)")
 	}
+	if again := r.Retried; again != nil {
+		if out.add("sent back by %s", again.By); again.Note != "" {
+			out.add("%s", indent(again.Note))
+		}
+		if again.ResultRef != "" {
+			out.add("earlier result by %s, for bb_read: %s", again.Worker, again.ResultRef)
+		}
+	}
 	for _, need := range r.Needs {
 		out.add("needed %s, result: %s", need.Key, cmp.Or(need.ResultRef, "none"))
 	}

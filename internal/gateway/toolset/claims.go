@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftboard/client"
@@ -17,7 +18,7 @@ func claimsTool() Tool {
 	return define("bb_claims", Reads, "Count the work items, and list those of one status (default: held and ready). It shows your own leases again.",
 		0, []param{
 			{"pattern", aString, ""},
-			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done"), ""},
+			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done", "cancelled"), ""},
 			{"after", aString, ""},
 		}, listClaims)
 }
@@ -33,9 +34,8 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	if err != nil {
 		return nil, err
 	}
-	n := queue.GetCounts()
-	var out, items, after lines
-	out.add("%d ready, %d held, %d blocked, %d delayed, %d parked, %d done", n.GetReady(), n.GetHeld(), n.GetBlocked(), n.GetDelayed(), n.GetParked(), n.GetDone())
+	var after lines
+	out, items := lines{describeCounts(queue)}, describeRules(queue.GetRules())
 	for _, in.Status = range strings.Fields(cmp.Or(in.Status, "held ready")) {
 		rows, more, err := itemsOf(ctx, b, in, "")
 		if err != nil {
@@ -61,9 +61,51 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	return ok("%s", append(out, after...))
 }
 
-// itemsOf reads one page of the items of a status. The board filters by state, and one state has three statuses.
+func describeCounts(queue *wirepb.QueueAnswer) string {
+	n := queue.GetCounts()
+	text := fmt.Sprintf("%d ready, %d held, %d blocked, %d delayed, %d parked, %d done", n.GetReady(), n.GetHeld(), n.GetBlocked(), n.GetDelayed(), n.GetParked(), n.GetDone())
+	if n.GetCancelled() > 0 {
+		text += fmt.Sprintf(", %d cancelled", n.GetCancelled())
+	}
+	if queue.GetForOthers() > 0 {
+		text += fmt.Sprintf("; %d assigned to others", queue.GetForOthers())
+	}
+	if queue.GetOpen() {
+		text += "; the queue is open, so more work is coming"
+	}
+	return text
+}
+
+// describeRules lists the rules that allow no grant now.
+func describeRules(rows []*wirepb.RuleRow) (out lines) {
+	rows = slices.DeleteFunc(rows, func(row *wirepb.RuleRow) bool { return row.HoldsBack == "" })
+	for _, row := range rows[:min(len(rows), listedRules)] {
+		if out.add("%s", heldBack(row.Rule.Pattern, row.HoldsBack)); row.Rule.Reason != "" {
+			out.add("%s", indent(row.Rule.Reason))
+		}
+	}
+	if len(rows) > listedRules {
+		out.add("%d more queues are paused or at a limit", len(rows)-listedRules)
+	}
+	return out
+}
+
+// listedRules bounds describeRules, because a board may have hundreds of rules.
+const listedRules = 10
+
+func heldBack(pattern, why string) string {
+	if why == "paused" {
+		return "the queue " + pattern + " is paused"
+	}
+	return "the queue " + pattern + " is at its " + strings.ReplaceAll(why, "_", " ")
+}
+
+// itemsOf reads one page of the items of a status. The board filters by state, and a state may have several statuses.
 func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string) (rows []*wirepb.LeaseRow, more bool, err error) {
 	state := cmp.Or(boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(in.Status)]), boardpb.LeaseState_LEASE_STATE_FREE)
+	if in.Status == "cancelled" {
+		state = boardpb.LeaseState_LEASE_STATE_PARKED
+	}
 	for after, limit := in.After, uint32(pageRows+1); ; limit = 1000 {
 		page, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: holder, States: []boardpb.LeaseState{state},
 			After: after, Limit: limit}, client.ReadOptions{})
@@ -122,6 +164,15 @@ func describeItem(row *wirepb.LeaseRow) string {
 		line += " for " + span(row.FreeInMs)
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 		line += " by " + strings.Join(row.BlockedBy, ", ")
+	}
+	if l.Assignee != "" {
+		line += ", assigned to " + l.Assignee
+	}
+	if row.HeldBack != "" {
+		line += ", but " + heldBack(row.Rule, row.HeldBack)
+	}
+	if l.Retried != nil {
+		line += ", sent back by " + l.Retried.By
 	}
 	if l.Reason != "" {
 		line += "\n" + indent(l.Reason)

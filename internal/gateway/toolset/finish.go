@@ -2,6 +2,7 @@ package toolset
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -20,7 +21,7 @@ func finishTool() Tool {
 			{"content", aString, "the result, reason or partial work"},
 			{"results_key", aString, "optional: the key to store content in"},
 			{"cites", aList, ""},
-			{"retry_after", `{"type":"number","minimum":0,"maximum":86400}`, "seconds, with fail"},
+			{"retry_after", `{"type":"number","minimum":0,"maximum":86400}`, "seconds, with fail or release"},
 			{"ttl", aTTL, ""},
 		}, finish)
 }
@@ -78,14 +79,26 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		res, err = a.Loops.Fail(ctx, a.Caller, h, &boardpb.Fail{Reason: in.Content, RetryAfterMs: in.RetryAfter.millis()})
 		text = "gave " + h.Key + " back as failed"
 	case "release":
-		res, err = a.Loops.Release(ctx, a.Caller, h, true)
-		text = "released " + h.Key
+		res, text, err = release(ctx, a, h, in.RetryAfter.millis())
 	}
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
 	}
 	a.finished(h.Key, h.Generation)
 	return &client.Observation{Outcome: "ok", Text: text + ". For more work, call bb_claim.", Ref: res.ResultRef, Version: res.Version}, nil
+}
+
+// release gives an item back untried, and says what became of it.
+func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64) (res *boardpb.Result, text string, err error) {
+	text = "released " + h.Key
+	if retryAfterMs > 0 {
+		if res, err = a.Loops.Postpone(ctx, a.Caller, h, retryAfterMs); !errors.Is(err, client.ErrNotActive) {
+			return res, text + "; nobody can claim it for " + span(retryAfterMs), err
+		}
+		text += " without a delay, which this cluster supports only with the action fail"
+	}
+	res, err = a.Loops.Release(ctx, a.Caller, h, true)
+	return res, text, err
 }
 
 // save stores partial work in place of what was saved before, and renews the lease.

@@ -1,0 +1,37 @@
+package httpapi
+
+import (
+	"maps"
+	"slices"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/jsonform"
+)
+
+// listEnded is a read. It uses POST because a URL has no room for many handles.
+func listEnded(q *request, in *struct {
+	Leases []string `json:"leases" required:"true" doc:"Handles of your claims."`
+}) (jsonform.Object, error) {
+	type grant struct {
+		key        string
+		generation uint64
+	}
+	handles, loops := map[grant]lease.Handle{}, map[string]bool{}
+	for _, text := range in.Leases {
+		h, err := lease.Parse(text)
+		if err != nil {
+			return nil, err
+		}
+		handles[grant{h.Key, h.Generation}], loops[h.Loop] = h, true
+	}
+	endings, _, err := q.board.Endings(q.ctx, slices.Sorted(maps.Keys(loops)), client.ReadOptions{})
+	ended := []jsonform.Object{}
+	for _, e := range endings {
+		if h, asked := handles[grant{e.Key, e.Generation}]; asked && h.Incarnation == q.board.Incarnation() {
+			ended = append(ended, append(jsonform.Obj("lease", h.String()), jsonform.Ended([]*boardpb.Ended{e})[0]...))
+		}
+	}
+	return jsonform.Obj("rev", q.board.Rev(), "ended", ended), err
+}

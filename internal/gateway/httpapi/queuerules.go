@@ -1,0 +1,42 @@
+package httpapi
+
+import (
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/jsonform"
+)
+
+func listRules(q *request, in *struct {
+	reading
+	Pattern string `query:"pattern" doc:"Only the rules that overlap this pattern."`
+}) (jsonform.Object, error) {
+	got, read, err := q.board.Rules(q.ctx, in.Pattern, q.readOptions(in.reading))
+	return jsonform.Rules(read.Rev, got.GetRules()), err
+}
+
+func setRule(q *request, in *struct {
+	Pattern    string  `json:"pattern" required:"true" doc:"The items of the rule. A member that is absent stays as it is."`
+	Paused     *bool   `json:"paused" doc:"Grant nothing. Held items finish."`
+	MaxRunning *uint32 `json:"max_running" doc:"How many items may be held at once. 0 removes the limit."`
+	Rate       *struct {
+		Count uint32 `json:"count" required:"true" doc:"0 removes the limit."`
+		Per   int64  `json:"per_ms"`
+	} `json:"rate" doc:"At most count grants within any per_ms."`
+	Open   *bool  `json:"open" doc:"More items are coming, so workers keep waiting. false finishes the queue."`
+	Reason string `json:"reason" doc:"Why the rule is changed."`
+}) (jsonform.Object, error) {
+	op := &boardpb.QueueSet{Pattern: in.Pattern, Paused: in.Paused, MaxRunning: in.MaxRunning, Open: in.Open, Reason: in.Reason}
+	if in.Rate != nil {
+		op.Rate = &boardpb.Rate{Count: in.Rate.Count, PerMs: in.Rate.Per}
+	}
+	res, err := q.board.SetQueue(q.ctx, op)
+	if _, err := written(res, err); err != nil {
+		return nil, err
+	}
+	got, _, err := q.board.Rules(inprocess.Patient(q.ctx), in.Pattern, client.ReadOptions{})
+	if err != nil { // the rule is set, so a refusal would mislead
+		return jsonform.Obj("outcome", "ok", "changed", res.GetTally().GetChanged()), nil
+	}
+	return jsonform.QueueSet(res, got.Rules), nil
+}

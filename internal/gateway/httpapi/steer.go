@@ -1,0 +1,233 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// steeredItems names the items of a cancel, a retry or an edit.
+type steeredItems struct {
+	itemSelection
+	Keys   []string  `json:"keys" doc:"Several items, instead of a key or a pattern."`
+	Status oneOrMore `json:"status" enum:"ready delayed blocked held parked cancelled done stalled retrying" doc:"Only items with one of these statuses. stalled and retrying are those of GET /search, and stand alone."`
+}
+
+// A steering is one of Board.Cancel, Board.Retry and Board.Edit with its options.
+type steering func(context.Context, client.Selection) (client.Steered, error)
+
+func cancelItems(q *request, in *struct {
+	steeredItems
+	Reason     string `json:"reason" doc:"Why the work is withdrawn."`
+	Dependents bool   `json:"dependents" doc:"Also cancel the items that need a cancelled one, directly or through others."`
+}) (jsonform.Object, error) {
+	return in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
+		return q.board.Cancel(ctx, items, client.CancelOptions{Reason: in.Reason, Dependents: in.Dependents})
+	})
+}
+
+// retryItems only ends delays if the request has no status, because that is what version 0.2.0 does.
+func retryItems(q *request, in *struct {
+	steeredItems
+	Note string `json:"note" doc:"The next claimant is told this. It needs a status."`
+}) (jsonform.Object, error) {
+	switch {
+	case in.Status == nil && (in.Note != "" || in.Keys != nil):
+		return nil, badRequest("status", addStatus, "note and keys need a status")
+	case in.Status == nil:
+		return endDelays(q, in.itemSelection)
+	}
+	o, err := in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
+		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note})
+	})
+	return append(o, jsonform.Obj("count", o.Get("changed"))...), err
+}
+
+func editItems(q *request, in *struct {
+	steeredItems
+	Priority *uint32      `json:"priority" doc:"From 0, which is claimed first, to 9."`
+	Delay    *millis      `json:"delay_ms" doc:"How long nobody can claim the item, from now. 0 ends a delay."`
+	Needs    *[]string    `json:"needs" doc:"Replaces the list of items that must be done first."`
+	After    *[]string    `json:"after" doc:"Replaces the list of keys and patterns that must have ended first."`
+	For      *string      `json:"for" doc:"The only principal that can claim the item. An empty text lets anybody claim it."`
+	Value    jsonform.Raw `json:"value" doc:"The new input: any JSON value."`
+	Reason   string       `json:"reason" doc:"Why the item is changed."`
+}) (jsonform.Object, error) {
+	changes := client.Changes{Priority: in.Priority, Needs: in.Needs, After: in.After, Assignee: in.For, Value: in.Value, Reason: in.Reason}
+	if in.Delay != nil {
+		changes.Delay = new(in.Delay.duration())
+	}
+	return in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
+		return q.board.Edit(ctx, items, changes)
+	})
+}
+
+// steer applies a steering to the selected items. body is the whole request, which a repeat must match.
+func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Object, error) {
+	items, err := in.selection()
+	if err != nil {
+		return nil, err
+	}
+	// A dry run changes nothing, so it leaves the idempotency key to the request that follows it.
+	ctx := inprocess.Patient(q.r.Context())
+	if in.searches() {
+		if items, err = in.found(q, items); err != nil {
+			return nil, err
+		}
+	}
+	var replayed bool
+	switch {
+	case in.DryRun:
+	case in.searches() || in.Expect != nil || in.Generation != nil:
+		if items, replayed, err = in.verified(ctx, q, body, items, apply); err != nil {
+			return nil, err
+		}
+	default:
+		ctx = inprocess.Patient(q.ctx)
+	}
+	total, err := apply.unlessEmpty(ctx, items)
+	if err != nil {
+		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents > 0))
+	}
+	o := jsonform.Steered(total, in.DryRun)
+	o.AddSet("replayed", replayed || q.replay.Happened())
+	return o, nil
+}
+
+func (apply steering) unlessEmpty(ctx context.Context, items client.Selection) (client.Steered, error) {
+	if items.Pattern == "" && len(items.Keys) == 0 {
+		return client.Steered{}, nil
+	}
+	return apply(ctx, items)
+}
+
+// derivedStatus reports whether the request names a status that only a search knows.
+func (in steeredItems) derivedStatus() bool {
+	return slices.Contains(in.Status, "stalled") || slices.Contains(in.Status, "retrying")
+}
+
+// searches reports whether the request has a filter that the board's commands lack.
+func (in steeredItems) searches() bool {
+	return in.Text != "" || in.Holder != "" || in.Failure != "" || in.derivedStatus()
+}
+
+// selection checks the request, and returns what the board can select by itself.
+func (in steeredItems) selection() (client.Selection, error) {
+	items := client.Selection{Pattern: cmp.Or(in.Key, in.Pattern), Keys: in.Keys, DryRun: in.DryRun}
+	switch {
+	case min(len(in.Key), 1)+min(len(in.Keys), 1)+min(len(in.Pattern), 1) != 1:
+		return items, badRequest("key", `send {"key":…}, {"keys":[…]} or {"pattern":…}`, "the body must have exactly one of key, keys and pattern")
+	case strings.Contains(in.Key, "*"):
+		return items, badRequest("key", "send it as pattern to change all the items that match", "the key %.256q is a pattern", in.Key)
+	case in.searches() && in.Pattern == "":
+		return items, badRequest("pattern", `add a pattern, such as "claims/*"`, "text, holder, failure, stalled and retrying filter the items of a pattern")
+	case in.Generation != nil && in.Key == "":
+		return items, badRequest("if_generation", "name one item in key", "if_generation is for a single item")
+	case in.derivedStatus() && len(in.Status) > 1:
+		return items, badRequest("status", "send a request for each", "stalled and retrying cannot be combined with another status")
+	}
+	for _, word := range in.Status {
+		if word == "stalled" {
+			word = "held"
+		}
+		if status, known := boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(word)]; known {
+			items.Statuses = append(items.Statuses, boardpb.ItemStatus(status))
+		}
+	}
+	return items, nil
+}
+
+// found replaces the pattern with the keys that the filter finds, in the order of posting, which puts prerequisites first.
+func (in steeredItems) found(q *request, items client.Selection) (client.Selection, error) {
+	statuses := slices.Compact(slices.Sorted(slices.Values(in.Status)))
+	if len(statuses) == 0 {
+		statuses = []string{""}
+	}
+	var leases []*boardpb.Lease
+	for _, status := range statuses {
+		some, rev, err := in.list(q, status)
+		if err != nil {
+			return items, err
+		}
+		leases = append(leases, some...)
+		// These filters describe one attempt. With the others, a cancel must also reach an item that is claimed meanwhile.
+		if in.Holder != "" || in.Failure != "" || status == "stalled" {
+			items.UpToRev = cmp.Or(items.UpToRev, rev)
+		}
+	}
+	slices.SortStableFunc(leases, byPosting)
+	items.Pattern = ""
+	for _, l := range leases {
+		items.Keys = append(items.Keys, l.Key)
+	}
+	items.Keys = slices.Compact(items.Keys) // an item may have changed its status between two searches
+	return items, nil
+}
+
+// verified checks expect and if_generation. A repeat would see what its first try has done, so it takes over that
+// try's verdict, and changes only the items that are still as they were then.
+func (in steeredItems) verified(ctx context.Context, q *request, body any, items client.Selection, apply steering) (_ client.Selection, replayed bool, err error) {
+	mismatch, err := in.mismatch(ctx, q, &items, apply)
+	if err != nil {
+		return items, false, err
+	}
+	request, _ := json.Marshal(body) // it was decoded from JSON
+	passed, mark, err := markFirstTry(q, q.endpoint.id+" "+string(request), mismatch == nil)
+	switch {
+	case err != nil:
+		return items, false, err
+	case !passed:
+		mismatch = cmp.Or(mismatch, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT,
+			Message: "the items were not as expected at the first try, so nothing was changed", Hint: "send it again with a new Idempotency-Key"})
+		mismatch.Replayed = mark.GetReplayed()
+		return items, false, refuse(mismatch)
+	case mark.GetReplayed():
+		items.UpToRev = mark.Rev
+		if items.Pattern != "" && !strings.Contains(items.Pattern, "*") { // a single key would be refused for its new status
+			items.Pattern, items.Keys = "", []string{items.Pattern}
+		}
+	}
+	return items, mark.GetReplayed(), nil
+}
+
+// mismatch returns a refusal if the items are not as the caller expects. It notes in items the revision that it has checked.
+func (in steeredItems) mismatch(ctx context.Context, q *request, items *client.Selection, apply steering) (*boardpb.Result, error) {
+	if in.Generation != nil {
+		page, read, err := q.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
+			boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE}}, client.ReadOptions{})
+		if err != nil {
+			return nil, err
+		}
+		if rows := page.Leases; len(rows) > 0 && rows[0].Lease.Generation != *in.Generation {
+			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: in.Key, Field: "if_generation", Generation: rows[0].Lease.Generation,
+				Message: fmt.Sprintf("%s has generation %d now, so nothing was changed", in.Key, rows[0].Lease.Generation),
+				Hint:    "look at it again, and send its new generation"}, nil
+		}
+		items.UpToRev = read.Rev
+	}
+	if in.Expect == nil {
+		return nil, nil
+	}
+	trial := *items
+	trial.DryRun = true
+	would, err := apply.unlessEmpty(ctx, trial)
+	if errors.Is(err, client.ErrWrongState) { // the first try may have changed the key
+		return proto.CloneOf(resultOf(err)), nil
+	}
+	if items.UpToRev = cmp.Or(items.UpToRev, q.board.Rev()); err != nil || would.Changed == *in.Expect {
+		return nil, err
+	}
+	return unexpectedCount(*in.Expect, would.Changed), nil
+}
