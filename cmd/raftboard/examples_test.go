@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// The examples of the client run as docs/go.md says, on nodes that are this test binary: a member and the
-// leader are killed, the result is right, and the closing note tells how the board was used.
+// The examples of the client run as docs/go.md says, on nodes that are this test binary: the leader is
+// killed, the result is right, and the closing note tells how the board was used.
 func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 	t.Parallel()
 	self, err := os.Executable()
@@ -17,7 +17,8 @@ func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 		t.Fatal(err)
 	}
 	bin := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "./client/examples/swarm", "./client/examples/room")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", bin, "./client/examples/swarm", "./client/examples/room",
+		"./client/examples/evaluation")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -25,11 +26,14 @@ func TestTheExamplesOfTheClientComeToTheRightResult(t *testing.T) {
 	for name, says := range map[string][]string{
 		"swarm": {`dan +killed`, `killed; it led term`, `result +right: \d+ lines`, `reads +\w+ read \w+: \d`, `conflicts +\d`, `reclaims +[1-9]`},
 		"room":  {`ben +killed`, `killed; it led term`, `superseded by msg:`, `result +right: .* rests on [89] records, and 1 `, `reads +\w+ read \w+: \d`},
+		"evaluation": {`^\$ raftboard queue pause `, `^\$ raftboard cancel `, `killed; it led term`, `^\$ raftboard retry `,
+			`and hung on [1-9]`, `^ok +\d+ done \+ [1-9]\d* cancelled = 5000 prompts`, `^ok +0 of \d+ cancelled prompts have a result`,
+			`^ok +\d{3,} answers of 429 used 0 attempts`, `^ok +0 prompts started during the pause`, `^ok +the report started once`, `result +right`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			run := exec.CommandContext(t.Context(), bin+"/"+name, "--raftboard", self, "--dir", "../..")
-			run.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
+			run := exec.CommandContext(t.Context(), bin+"/"+name, "--raftboard", self)
+			run.Dir, run.Env = "../..", append(os.Environ(), "TMPDIR="+t.TempDir())
 			out, err := run.CombinedOutput()
 			if err != nil {
 				t.Fatalf("%v: %s", err, out)

@@ -5,7 +5,8 @@
 // each a process of its own that can be killed, beside three nodes of raftboard, whose leader can be
 // killed too. The host sees what the members do only through the feed of their board, which is recorded
 // from the first revision on. In the end it says whether their result was right, and how the board was
-// used: who read whom, what conflicted, what was taken over.
+// used: who read whom, what conflicted, what was taken over. The host can also steer the work with
+// raftboard commands, which it prints.
 //
 // With --endpoints an example runs on a cluster that is there, on a board of its own, and kills no node.
 package harness

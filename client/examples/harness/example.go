@@ -24,6 +24,9 @@ type Example struct {
 	Member func(ctx context.Context, board *client.Board, args []string) error
 	// Host prepares the board, starts members, breaks things, and judges the result.
 	Host func(ctx context.Context, h *Host) (Verdict, error)
+	// OnlyWorkers says that the members share a queue and nothing else. They work on no files, and the
+	// closing note does not say who read whom.
+	OnlyWorkers bool
 }
 
 // Verdict is whether the members came to the right result, and a line that says so.
@@ -84,15 +87,23 @@ func dial(endpoints []string, as string) (*client.Client, error) {
 func (e Example) host(ctx context.Context, args []string) (right bool, err error) {
 	fs := flag.NewFlagSet(e.Name, flag.ExitOnError)
 	endpoints := fs.String("endpoints", "", "run on this cluster, `host:port,…`, and kill no node (default: three nodes of its own)")
-	binary := fs.String("raftboard", "", "the `binary` of the nodes (default: it is built)")
-	dir := fs.String("dir", ".", "the Go files that the members work on are below this `directory`")
+	binary := fs.String("raftboard", "", "the `binary` of the nodes and commands (default: it is built)")
+	dir := new(".")
+	if !e.OnlyWorkers {
+		fs.StringVar(dir, "dir", *dir, "the Go files that the members work on are below this `directory`")
+	}
 	_ = fs.Parse(args) // an error ends the process
-	h := &Host{name: e.Name, members: map[string]*child{}}
+	h := &Host{name: e.Name, binary: *binary, onlyWorkers: e.OnlyWorkers, members: map[string]*child{}}
 	if h.Dir, err = filepath.Abs(*dir); err != nil {
 		return false, err
 	}
 	if _, err := os.ReadDir(h.Dir); err != nil {
 		return false, fmt.Errorf("--dir: %w", err)
+	}
+	if filepath.Base(h.binary) != h.binary && h.binary != "" { // nodes and commands run in another directory
+		if h.binary, err = filepath.Abs(h.binary); err != nil {
+			return false, err
+		}
 	}
 	if h.home, err = os.MkdirTemp("", "raftboard-"+e.Name+"-"); err != nil {
 		return false, err
@@ -105,7 +116,7 @@ func (e Example) host(ctx context.Context, args []string) (right bool, err error
 		h.endpoints = strings.Split(*endpoints, ",")
 		h.client, err = dial(h.endpoints, itself)
 	} else {
-		err = h.startNodes(ctx, *binary)
+		err = h.startNodes(ctx)
 	}
 	if err != nil {
 		return false, err
@@ -125,11 +136,17 @@ func (e Example) host(ctx context.Context, args []string) (right bool, err error
 	return verdict.Right, h.note(ctx, verdict)
 }
 
-// build makes the binary of the nodes.
-func build(ctx context.Context, to string) error {
+// build makes the raftboard binary, unless there is one.
+func (h *Host) build(ctx context.Context) error {
+	if h.binary != "" {
+		return nil
+	}
+	h.Say(itself, "builds raftboard")
+	to := h.Path("raftboard")
 	out, err := exec.CommandContext(ctx, "go", "build", "-o", to, "raftboard/cmd/raftboard").CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("building raftboard: %w: %s (run this within its repository, or name a binary with --raftboard)", err, out)
 	}
+	h.binary = to
 	return nil
 }

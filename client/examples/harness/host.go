@@ -19,14 +19,16 @@ type Host struct {
 	Board *client.Board
 	Dir   string // the Go files that the members work on
 
-	name      string
-	home      string                // data and logs
-	cluster   *localcluster.Cluster // nil: the nodes are somebody else's
-	client    *client.Client
-	endpoints []string
-	members   map[string]*child
-	fail      context.CancelCauseFunc // ends the example, and says why
-	record    *record
+	name        string
+	binary      string // raftboard; "" until it is built
+	onlyWorkers bool
+	home        string                // data and logs
+	cluster     *localcluster.Cluster // nil: the nodes are somebody else's
+	client      *client.Client
+	endpoints   []string
+	members     map[string]*child
+	fail        context.CancelCauseFunc // ends the example, and says why
+	record      *record
 }
 
 // child is the process of a member.
@@ -42,15 +44,14 @@ const itself = "host"
 // grace is what the leases of a member that crashed are given after an election, in place of 10 s.
 const grace = 2 * time.Second
 
-func (h *Host) startNodes(ctx context.Context, binary string) (err error) {
-	if binary == "" {
-		h.Say(itself, "builds raftboard")
-		binary = filepath.Join(h.home, "raftboard")
-		if err := build(ctx, binary); err != nil {
-			return err
-		}
+func (h *Host) startNodes(ctx context.Context) (err error) {
+	if err := h.build(ctx); err != nil {
+		return err
 	}
-	if h.cluster, err = localcluster.Start(ctx, localcluster.Options{Binary: binary, Dir: h.home, Nodes: 3, As: itself, Say: h.Say}); err != nil {
+	if h.cluster, err = localcluster.Start(ctx, localcluster.Options{Binary: h.binary, Dir: h.home, Nodes: 3, As: itself, Say: h.Say}); err != nil {
+		return err
+	}
+	if err := h.cluster.AwaitLevel(ctx); err != nil {
 		return err
 	}
 	h.endpoints = h.cluster.Endpoints(0)
@@ -73,6 +74,9 @@ func (h *Host) open(ctx context.Context) error {
 	h.record, err = openRecord(ctx, h.Board, h.name)
 	return err
 }
+
+// Path names a file in the directory in which Run runs its commands. The directory is removed in the end.
+func (h *Host) Path(name string) string { return filepath.Join(h.home, name) }
 
 // Say tells who runs the example what happened.
 func (h *Host) Say(who, what string) {

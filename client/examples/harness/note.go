@@ -16,6 +16,25 @@ const receiptsLate = 1500 * time.Millisecond
 
 // note ends an example: what came of it, and how the board was used.
 func (h *Host) note(ctx context.Context, v Verdict) error {
+	word := "WRONG"
+	if v.Right {
+		word = "right"
+	}
+	fmt.Printf("\n%-12s %s: %s\n", "result", word, v.Text)
+	if !h.onlyWorkers {
+		if err := h.noteSharing(ctx); err != nil {
+			return err
+		}
+	}
+	fmt.Printf("%-12s %s\n", "watch", h.record.file.Name())
+	if h.cluster == nil {
+		fmt.Printf("%-12s %s stays; raftboard board delete %s removes it\n", "board", h.Board.Name(), h.Board.Name())
+	}
+	return nil
+}
+
+// noteSharing says what the members read, overwrote and took over from each other.
+func (h *Host) noteSharing(ctx context.Context) error {
 	select {
 	case <-time.After(receiptsLate):
 	case <-ctx.Done():
@@ -29,18 +48,9 @@ func (h *Host) note(ctx context.Context, v Verdict) error {
 	if err != nil {
 		return err
 	}
-	word := "WRONG"
-	if v.Right {
-		word = "right"
-	}
-	fmt.Printf("\n%-12s %s: %s\n", "result", word, v.Text)
 	h.noteReads(stats.GetReadPairs())
 	h.noteConflicts(stats.GetCounters(), members)
 	fmt.Printf("%-12s %d: items taken over from a holder who was not heard of any more\n", "reclaims", stats.GetCounters().GetReclaims())
-	fmt.Printf("%-12s %s\n", "watch", h.record.file.Name())
-	if h.cluster == nil {
-		fmt.Printf("%-12s %s stays; raftboard board delete %s removes it\n", "board", h.Board.Name(), h.Board.Name())
-	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -74,6 +75,13 @@ func (r *record) close() {
 	r.watch.Close()
 	<-r.ended
 	r.file.Close()
+}
+
+// Events returns what the feed has shown so far. Call Await first for the last event that matters.
+func (h *Host) Events() []*boardpb.Event {
+	h.record.mu.Lock()
+	defer h.record.mu.Unlock()
+	return slices.Clone(h.record.events)
 }
 
 // patience is how long the host waits for one event.

@@ -1,0 +1,34 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// Run runs one raftboard command on the example's board. It prints the command as you would type it, and then its output.
+func (h *Host) Run(ctx context.Context, args ...string) error {
+	if err := h.build(ctx); err != nil {
+		return err
+	}
+	line := "raftboard"
+	for _, arg := range args {
+		if strings.ContainsAny(arg, ` *{}"'`) {
+			arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+		}
+		line += " " + arg
+	}
+	fmt.Println("$", line)
+	cmd := exec.CommandContext(ctx, h.binary, args...)
+	cmd.Args[0] = "raftboard" // under this name a test binary of the command line is one
+	cmd.Dir, cmd.Stdout, cmd.Stderr = h.home, os.Stdout, os.Stdout
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RAFTBOARD_") }),
+		"RAFTBOARD_ENDPOINTS="+strings.Join(h.endpoints, ","), "RAFTBOARD_BOARD="+h.Board.Name(), "RAFTBOARD_AS="+itself, "RAFTBOARD_TIMEOUT=1m")
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%s: %w", line, err)
+	}
+	return nil
+}
