@@ -18,6 +18,7 @@ class Relay(socketserver.ThreadingTCPServer):
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
         self.on_answer = lambda request: True  # False loses the answer.
         self.own_answers = []  # The next requests get these instead of reaching the node.
+        self.own_answers_for = b""  # Only requests with this text get them.
         self.cut_off = False
         self.connections = 0
         self.requests = queue.Queue()
@@ -36,7 +37,7 @@ class Relay(socketserver.ThreadingTCPServer):
                 data = source.recv(1 << 20)
                 if not data or self.cut_off:
                     return
-                if source is client and self.own_answers:
+                if source is client and self.own_answers and self.own_answers_for in data:
                     client.sendall(self.own_answers.pop(0))
                 elif source is client:
                     node.sendall(request := data)

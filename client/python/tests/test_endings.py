@@ -186,8 +186,8 @@ def test_an_unexpected_error_of_a_renewal_is_logged_and_tried_again(board, relay
     not_a_result = b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n" + b"[" * 100_000  # json raises RecursionError.
     renewed = threading.Event()
     with relay.board.claim("claims/a", ttl=6) as lease:
-        relay.own_answers = [not_a_result]
-        relay.on_answer = lambda request: renewed.set() or True
+        relay.own_answers, relay.own_answers_for = [not_a_result], b"/heartbeat"
+        relay.on_answer = lambda request: (b"/heartbeat" in request and renewed.set()) or True
         assert renewed.wait(60)
         lease.detach()
     assert "renewing the lease of claims/a failed unexpectedly" in caplog.text

@@ -2,7 +2,7 @@
 
 from typing import assert_type
 
-from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Result
+from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Result, Retried, Rule, Steered
 
 
 def blocking(board: Board) -> None:
@@ -11,6 +11,9 @@ def blocking(board: Board) -> None:
     assert_type(next(board.watch("facts/*")), Event)
     with board.claim(next="claims/*") as lease:
         assert_type(lease.complete(1), Result)
+        assert_type(lease.retried, Retried | None)
+    assert_type(board.cancel("claims/*", reason="wrong prompt"), Steered)
+    assert_type(board.limit_queue("claims/*", rate="100/m"), list[Rule])
     board.set("draft", 1, if_version="1")  # type: ignore[arg-type]
 
 

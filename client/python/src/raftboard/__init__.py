@@ -3,6 +3,7 @@
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, PhaseLock, Watch
 from ._board import AsyncBoard
+from ._causes import RetryAfter, StopWork
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
 from ._lease import AsyncLease
@@ -19,11 +20,14 @@ from ._records import (
     Phase,
     PhaseConflict,
     Result,
+    Retried,
     SharedFile,
 )
 from ._results import Removed
+from ._rules import Rate, Rule
+from ._steering import Steered
 from ._watch import AsyncWatch
-from ._worker import StopWork, Stuck, WorkSummary
+from ._worker import Stuck, WorkSummary
 
 __all__ = [
     "AsyncBoard",
@@ -55,12 +59,17 @@ __all__ = [
     "PhaseConflict",
     "PhaseLock",
     "Posted",
+    "Rate",
     "RateLimited",
     "Removed",
     "Result",
+    "Retried",
+    "RetryAfter",
+    "Rule",
     "SharedFile",
     "Standing",
     "Standings",
+    "Steered",
     "StopWork",
     "Stuck",
     "Unavailable",

@@ -1,8 +1,10 @@
 """Checks a list of items, orders it and splits it into requests."""
 
 import hashlib
+import re
+from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
 from itertools import pairwise
 from typing import Any
@@ -16,7 +18,10 @@ BATCH_BYTES = 256 << 10
 
 @dataclass(frozen=True)
 class Item:
-    """A piece of work. Priority 0 is claimed first and 9 last. `needs` names items that must be done before."""
+    """A piece of work. Priority 0 is claimed first and 9 last. `needs` names items that must be done before.
+
+    `after` has keys and patterns of items that must have ended before, in any way. Only `assignee` can claim it.
+    """
 
     key: str
     value: Any
@@ -24,10 +29,26 @@ class Item:
     priority: int | None = None
     delay: float | None = None
     needs: Sequence[str] = ()
+    after: Sequence[str] = ()
+    assignee: str | None = None
 
     def __post_init__(self) -> None:
-        if isinstance(self.needs, str):
-            raise TypeError(f"needs is a list of keys: write needs=[{self.needs!r}]")
+        _check_list("needs", self.needs)
+        _check_list("after", self.after)
+
+
+def _check_list(name: str, keys: Sequence[str]) -> None:
+    if isinstance(keys, str):
+        raise TypeError(f"{name} is a list of keys: write {name}=[{keys!r}]")
+
+
+def key_list(name: str, keys: Sequence[str]) -> list[str]:
+    _check_list(name, keys)
+    return list(dict.fromkeys(keys))
+
+
+def compile_pattern(pattern: str) -> re.Pattern[str]:
+    return re.compile(re.escape(pattern).replace(r"\*\*", ".+").replace(r"\*", "[^/]*"))
 
 
 @dataclass
@@ -44,10 +65,17 @@ class Posted:
 
 
 def item_json(item: Item) -> Object:
-    needs = list(dict.fromkeys(item.needs)) or None
     return {"key": item.key, "value": item.value} | given(
-        priority=item.priority, delay_ms=millis(item.delay), needs=needs
+        priority=item.priority,
+        delay_ms=millis(item.delay),
+        needs=key_list("needs", item.needs) or None,
+        after=key_list("after", item.after) or None,
+        **{"for": item.assignee or None},
     )
+
+
+def prerequisites(row: Object) -> list[str]:
+    return [*row.get("needs", ()), *row.get("after", ())]
 
 
 @dataclass(frozen=True)
@@ -59,7 +87,7 @@ class Backlog:
 def prepare(items: Iterable[Item]) -> Backlog:
     """Make the bodies of the requests. The list's hash lets the board resume an interrupted run."""
     rows = [item_json(item) for item in _ordered(items)]
-    dependents = Counter(need for row in rows for need in row.get("needs", ()))
+    dependents = Counter(need for row in rows for need in set(prerequisites(row)))
     digest = hashlib.sha256()
     starts: list[int] = []
     value_bytes = {}
@@ -70,7 +98,7 @@ def prepare(items: Iterable[Item]) -> Backlog:
         digest.update(f"{row['key']} {len(value)} ".encode() + value)
         if row["key"] in dependents:  # The board must not purge it before its dependents arrive.
             row["expected_dependents"] = dependents[row["key"]]
-        row_needs = row.get("needs", ())
+        row_needs = prerequisites(row)
         row_size = len(row["key"]) + len(value) + sum(map(len, row_needs))
         size, needs = size + row_size, needs + len(row_needs)
         if not starts or index - starts[-1] == BATCH_ITEMS or size > BATCH_BYTES or needs > BATCH_NEEDS:
@@ -85,23 +113,40 @@ def prepare(items: Iterable[Item]) -> Backlog:
 
 
 def _ordered(items: Iterable[Item]) -> Iterable[Item]:
-    """Keep the order, but move each prerequisite before the first item that needs it."""
+    """Keep the order, but move each prerequisite before the first item that needs it or comes after it."""
     listed: dict[str, Item] = {}
     for item in items:
         if item.key in listed:
             raise ValueError(f"two items have the key {item.key!r}: give each its own")
         listed[item.key] = item
-    placed: dict[str, Item] = {}
-    for root in listed.values():
-        path = {root.key: iter(root.needs)}  # A chain may be too long for recursion.
+    keys = sorted(listed) if any(item.after for item in listed.values()) else []
+
+    def earlier(name: str) -> Iterator[str]:
+        """A pattern stands between the items that come after it and those that match it."""
+        if name in listed:
+            return iter([*listed[name].needs, *listed[name].after])
+        prefix, matches = name.partition("*")[0], compile_pattern(name).fullmatch
+        near = keys[bisect_left(keys, prefix) : bisect_left(keys, prefix + "\U0010ffff")]
+        return iter(
+            sorted((key for key in near if matches(key) and name not in listed[key].after), key=places.__getitem__)
+        )
+
+    places = {key: place for place, key in enumerate(listed)}
+    placed: dict[str, None] = {}
+    for root in listed:
+        path = {root: earlier(root)}  # A chain may be too long for recursion.
         while path:
-            key = next(reversed(path))
-            need = next(path[key], None)
+            name = next(reversed(path))
+            need = next(path[name], None)
             if need is None:
                 path.popitem()
-                placed[key] = listed[key]
+                placed[name] = None
             elif need in path:
-                raise ValueError(f"{key!r} needs {need!r}, which forms a cycle: remove one of the needs")
-            elif need in listed and need not in placed:
-                path[need] = iter(listed[need].needs)
-    return placed.values()
+                cycle = [*path][[*path].index(need) :]
+                shown = cycle if len(cycle) <= 10 else [*cycle[:5], f"({len(cycle) - 10} more)", *cycle[-5:]]
+                raise ValueError(
+                    f"the items form a cycle, {' -> '.join([*shown, need])}: remove an entry of needs or after"
+                )
+            elif (need in listed or "*" in need) and need not in placed:
+                path[need] = earlier(need)
+    return [listed[name] for name in placed if name in listed]

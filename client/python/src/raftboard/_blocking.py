@@ -2,18 +2,20 @@
 
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from functools import wraps
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, closing
+from functools import partial, wraps
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
 from ._board import AsyncBoard
+from ._causes import StopWork
 from ._client import Client
 from ._engine import BlockingRunner, Coro, drive
+from ._jobs import JobThreads
 from ._lease import AsyncLease, Grant, ItemGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
 from ._watch import AsyncWatch
-from ._worker import Flag, StopWork, Worker, WorkSummary
+from ._worker import Flag, Worker, WorkSummary
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -145,6 +147,16 @@ class Board(Client):
     claims = _iterate(AsyncBoard.claims)
     counts = _call(AsyncBoard.counts)
 
+    cancel = _call(AsyncBoard.cancel)
+    retry = _call(AsyncBoard.retry)
+    edit = _call(AsyncBoard.edit)
+    pause_queue = _call(AsyncBoard.pause_queue)
+    resume_queue = _call(AsyncBoard.resume_queue)
+    limit_queue = _call(AsyncBoard.limit_queue)
+    open_queue = _call(AsyncBoard.open_queue)
+    finish_queue = _call(AsyncBoard.finish_queue)
+    rules = _call(AsyncBoard.rules)
+
     define_phase = _call(AsyncBoard.define_phase)
     phases = _iterate(AsyncBoard.phases)
     read_phase = _call(AsyncBoard.read_phase)
@@ -187,16 +199,22 @@ class Board(Client):
         max_attempts: int | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
+        time_limit: float | None = None,
     ) -> WorkSummary:
+        threads = JobThreads()
+        # A job that runs alone may use what belongs to the caller's thread, such as signals or an SQLite connection.
+        in_own_thread = concurrency > 1 or bool(time_limit)
+
         async def call(lease: AsyncLease) -> Any:
-            result = function(Lease(lease))
+            job = partial(function, Lease(lease))
+            result = threads.run(job, lease._held) if in_own_thread else job()
             if inspect.iscoroutine(result):
                 result.close()
                 raise StopWork("Board.work needs a plain function: use AsyncBoard for an async one")
             return result
 
-        return drive(
-            Worker(self._async, pattern, call, ttl, until_empty, max_attempts, retry_after, stop).run(concurrency)
-        )
+        worker = Worker(self._async, pattern, call, ttl, until_empty, max_attempts, retry_after, stop, time_limit)
+        with closing(threads):
+            return drive(worker.run(concurrency))
 
     work.__doc__ = AsyncBoard.work.__doc__

@@ -10,11 +10,15 @@ from ._phases import PhaseCalls
 from ._queue import QueueCalls
 from ._records import Object, encode
 from ._results import ResultCalls
+from ._rules import RuleCalls
 from ._session import Request
+from ._steering import SteeringCalls
 from ._watch import AsyncWatch
 
 
-class AsyncBoard(KeyCalls, QueueCalls, ResultCalls, PhaseCalls, AgentCalls, DeliberationCalls):
+class AsyncBoard(
+    KeyCalls, QueueCalls, SteeringCalls, RuleCalls, ResultCalls, PhaseCalls, AgentCalls, DeliberationCalls
+):
     """A board for asyncio. Any number of tasks and event loops may share one."""
 
     async def __aenter__(self) -> Self:

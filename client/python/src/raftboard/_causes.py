@@ -2,8 +2,36 @@
 
 import asyncio
 import inspect
+import math
 import traceback
 from itertools import pairwise
+
+MAX_RETRY_AFTER = 24 * 3600
+
+
+class StopWork(Exception):
+    """Raise this for a fault of the worker. The item keeps its attempt, and `work` raises it again."""
+
+
+class RetryAfter(Exception):
+    """Raise this to try the item again after so many seconds, but within a day. The attempt does not count."""
+
+    def __init__(self, seconds: float) -> None:
+        super().__init__(seconds)
+        if math.isnan(seconds):
+            raise ValueError("RetryAfter needs a number of seconds")
+        self.seconds = min(max(seconds, 0), MAX_RETRY_AFTER)  # A provider may name any time, even a past one.
+
+    def __str__(self) -> str:
+        return f"try again in {self.seconds:g} s"
+
+
+def postponement(cause: BaseException | None) -> float | None:
+    """The seconds that the work asks for, if it has raised nothing but RetryAfter."""
+    if isinstance(cause, BaseExceptionGroup):
+        delays = [delay for delay in map(postponement, cause.exceptions) if delay is not None]
+        return max(delays) if len(delays) == len(cause.exceptions) else None
+    return cause.seconds if isinstance(cause, RetryAfter) else None
 
 
 def is_interruption(cause: BaseException) -> bool:

@@ -1,8 +1,13 @@
 """Refusals and failures. Conflicts and claims that were not granted are values instead."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Self
 
 from ._records import Object
+
+# The causes of a loss that stop a worker's job.
+HALTS = {"cancelled": "{} was cancelled", "time_limit": "the attempt at {} exceeded its time limit"}
 
 
 class Error(Exception):
@@ -38,6 +43,15 @@ class Gone(Error):
 class LeaseLost(Error):
     """The caller does not hold the lease, or can no longer be sure of it."""
 
+    @classmethod
+    def halt(cls, key: str, cause: str) -> Self:
+        return cls.make("no_lease", HALTS[cause].format(key), "stop the work", your_lease={"key": key, "cause": cause})
+
+    @property
+    def cause(self) -> str:
+        """How the lease ended, such as "cancelled" or "time_limit", or "" if that is not known."""
+        return str(self.json.get("your_lease", {}).get("cause", ""))
+
 
 class RateLimited(Error):
     """The call met a limit that passes with time."""
@@ -72,3 +86,21 @@ def refusal(problem: Object) -> Error:
     if problem.get("code") in ("lease_expired", "stale_lease", "no_lease", "not_holder"):
         return LeaseLost(problem)
     return _BY_STATUS.get(problem.get("status", 0), Error)(problem)
+
+
+def is_unknown_to_node(error: Error) -> bool:
+    """Whether a node has refused a route or a field that it does not have."""
+    unrouted = error.json.get("field") in ("path", "method")
+    return error.code == "bad_request" and (unrouted or error.message.endswith('" is unknown'))
+
+
+@contextmanager
+def needs_new_node() -> Iterator[None]:
+    """Make an older node refuse a feature in the same way as a cluster below its feature level."""
+    try:
+        yield
+    except Error as error:
+        if not is_unknown_to_node(error):
+            raise
+        message = f"this call needs feature level 3, and the node is older: {error.message}"
+        raise Error.make("not_active", message, "upgrade every node to 0.3.0 or later") from error

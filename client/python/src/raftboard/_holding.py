@@ -4,13 +4,14 @@ import asyncio
 import math
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from concurrent.futures import Future
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from typing import TypeVar
 
-from ._causes import is_clean_exit, is_interruption
+from ._causes import is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, linger, log, now
-from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._records import Object, encode, millis
 from ._session import Request, Session, get, post
 
@@ -22,6 +23,9 @@ REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 # How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
+
+# A claim does not wait on after these outcomes with these fields.
+FINAL_ANSWERS = ("not_ready", "cancelled"), ("not_ready", "assigned"), ("timeout", "finished")
 
 Cause = TypeVar("Cause", bound=BaseException | None)
 
@@ -47,10 +51,17 @@ async def with_reason(cause: Cause, send: Callable[[Cause | Exception], Awaitabl
         await send(_RejectedReason())
 
 
+def is_posted(grant: Object) -> bool:
+    return "input" in grant or "input_gone" in grant
+
+
 def retry_delay(grant: Object) -> float:
     """Delay a failed item for longer after each attempt. A key that serves as a lock is free at once."""
-    posted = "input" in grant or "input_gone" in grant
-    return min(2.0 ** min(grant["attempt"] - 1, 16), 300) if posted else 0
+    return min(2.0 ** min(grant["attempt"] - 1, 16), 300) if is_posted(grant) else 0
+
+
+def release_later(handle: str, seconds: float) -> Request:
+    return post(f"claims/{handle}/release", retry_after_ms=millis(seconds) or 1)  # The nodes read 0 as "not given".
 
 
 class Hold:
@@ -61,6 +72,9 @@ class Hold:
         self.ttl: float = grant["ttl_ms"] / 1000
         self.renewed = sent  # The board began to count after this moment.
         self.expires = sent + self.ttl
+        self.limit_at = now() + grant["time_limit_in_ms"] / 1000 if grant.get("time_limit_in_ms") else math.inf
+        self.halted: Future[None] = Future()  # The board has said that the job must stop.
+        self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
@@ -75,10 +89,19 @@ class Hold:
         """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
         if self.ended:
             return None
+        if not self._loss and self.limit_at <= min(now(), self.expires):
+            self._loss = LeaseLost.halt(self.grant["key"], "time_limit")
         if not self._loss and now() >= self.expires:
             message = f"no node renewed the lease of {self.grant['key']} for {self.ttl:g} s"
             self._loss = LeaseLost.make("lease_expired", message, "stop the work, and claim again")
         return self._loss
+
+    def halt(self) -> str:
+        """Return "cancelled" or "time_limit" if that has ended the attempt."""
+        return loss.cause if (loss := self.loss()) and loss.cause in HALTS else ""
+
+    def time_left(self) -> float | None:
+        return None if self.limit_at == math.inf else max(self.limit_at - now(), 0.001)
 
     async def start(self) -> None:
         if now() - self.renewed > self.ttl / 3:  # After a wait, the age of the grant is unknown.
@@ -100,17 +123,25 @@ class Hold:
         return answer
 
     async def refused(self, error: LeaseLost) -> None:
-        if how := OWN_CAUSES.get(error.json.get("your_lease", {}).get("cause")):
+        if how := OWN_CAUSES.get(error.cause):
             self.ended_elsewhere = how
         self._loss = error
         self.over.set()
+        if error.cause in HALTS and not self.halted.done():
+            self.halted.set_result(None)
+
+    async def give_up(self) -> None:
+        """Tell work that goes on in another thread that its lease is about to be given back."""
+        message = f"the worker was interrupted, and gave {self.grant['key']} back"
+        await self.refused(LeaseLost.make("no_lease", message, "stop the work"))
 
     async def _keep(self) -> None:
         while not self.loss():
             try:
-                async with asyncio.timeout(self.expires - now()):
+                async with asyncio.timeout(min(self.expires, self.limit_at) - now()):
                     await asyncio.sleep(max(self.renewed + self.ttl / 3 - now(), min(self.ttl / 10, 1)))
-                    await self.renew()
+                    if not self.loss():
+                        await self.renew()
             except (Unavailable, RateLimited, TimeoutError, LeaseLost):
                 continue
             except Error as error:
@@ -178,6 +209,7 @@ class Claim:
         self.holds: list[Hold] = []
         self.delivered = False  # The user's code has got the leases, so the attempt counts.
         self._refused_release: LeaseLost | None = None
+        self._refused_delay: Error | None = None
         self._asking: asyncio.Task[None] | None = None
         self._unanswered: Request | None = None
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
@@ -197,7 +229,10 @@ class Claim:
                 loss = next(filter(None, (hold.loss() for hold in self.holds if not hold.ended_elsewhere)), None)
                 closing = self.session.clean_up(self.close(cause))
                 if not isinstance(cause, GeneratorExit | Unavailable):
-                    await run(linger(closing, PARTING_TIME if cause or loss else self.session.config.timeout))
+                    hurried = loss or (cause and postponement(cause) is None)
+                    await run(linger(closing, PARTING_TIME if hurried else self.session.config.timeout))
+                if self._refused_delay:  # The caller would otherwise believe that the item waits.
+                    raise self._refused_delay
         loss = loss or self._refused_release
         if loss:
             raise loss
@@ -209,7 +244,7 @@ class Claim:
         deadline, failures = now() + wait, 0
         self._asking = asyncio.create_task(self._ask())
         await asyncio.shield(self._asking)  # `close` needs the answer.
-        while not self.holds and self.answer["outcome"] != "done" and (left := deadline - now()) > 0:
+        while self._worth_waiting and (left := deadline - now()) > 0:
             try:
                 await self._wait(min(left, MAX_WAIT))
             except Error as error:
@@ -217,13 +252,19 @@ class Claim:
                     raise
                 if error.code != "limit_waits":
                     await self._close_loop()
-            if not self.holds and self.answer["outcome"] != "done":
+            if self._worth_waiting:
                 await asyncio.sleep(min(backoff(failures), deadline - now()))
                 failures += 1
         await asyncio.gather(*(hold.start() for hold in self.holds))
 
+    @property
+    def _worth_waiting(self) -> bool:
+        outcome = self.answer["outcome"]
+        return not self.holds and outcome != "done" and (outcome, self.answer.get("field")) not in FINAL_ANSWERS
+
     async def _ask(self) -> None:
-        await self._send(post("claims", **self.body))
+        with needs_new_node():
+            await self._send(post("claims", **self.body))
 
     async def _send(self, request: Request) -> None:
         """Keep a request that may have been granted something, so that `close` can find out."""
@@ -254,10 +295,17 @@ class Claim:
             self.holds = [self._hold(grant, sent) for grant in self.answer.get("results", [self.answer])]
 
     def _hold(self, grant: Object, sent: float) -> Hold:
-        return Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
+        hold = Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
+        self.session.endings.watch(hold)
+        return hold
 
     def _release(self, grant: Object, cause: BaseException | None) -> Request:
         path = f"claims/{grant['lease']}"
+        if (delay := postponement(cause)) is not None:
+            is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
+            if is_lock or self._refused_delay:
+                return post(f"{path}/release", refund=True)
+            return release_later(grant["lease"], delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         if self.delivered and cause is not None and not is_interruption(cause):
@@ -266,7 +314,14 @@ class Claim:
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
         how = "" if hold.loss() else "given_back"
-        await with_reason(cause, lambda shown: hold.finish(self._release(hold.grant, shown), how))
+        try:
+            with needs_new_node():
+                await with_reason(cause, lambda shown: hold.finish(self._release(hold.grant, shown), how))
+        except Error as error:
+            if error.code != "not_active" or postponement(cause) is None or self._refused_delay:
+                raise
+            self._refused_delay = error
+            await self._end(hold, cause)
 
     async def _open_loop(self) -> None:
         if not self._loop:
@@ -305,8 +360,7 @@ class Claim:
     async def abandon(self, cause: BaseException) -> None:
         """Give the leases back while their work goes on in another thread, which then finds them lost."""
         for hold in self.holds:
-            message = f"the worker was interrupted, and gave {hold.grant['key']} back"
-            await hold.refused(LeaseLost.make("no_lease", message, "stop the work"))
+            await hold.give_up()
         await self.close(cause)
 
     async def _give_back(self, cause: BaseException | None) -> None:
@@ -315,7 +369,7 @@ class Claim:
                 await self._request(self._unanswered)
             self._unanswered = None
         for hold in self.holds:
-            if not hold.ended:
+            if not hold.ended and not hold.halt():  # The board fails an overdue attempt within a second.
                 try:
                     await self._end(hold, cause)
                 except LeaseLost as error:
@@ -371,5 +425,7 @@ class BorrowedClaim(Claim):
         await self.holds[0].renew()  # This proves that the lease lives.
 
     async def close(self, cause: BaseException | None) -> None:
+        if postponement(cause) is not None:  # The exception would otherwise fail the attempt by the exit status.
+            return await super().close(cause)
         for hold in self.holds:
             await hold.stop()

@@ -13,6 +13,7 @@ from ._tls import refuses_client
 IDLE_TIME = 30.0  # Nodes close an idle connection after two minutes.
 MAX_IDLE = 64
 PROBE_TIME = 2.0
+USER_AGENT = "raftboard-python"  # Release 0.2.0 sends none, and nodes show it cancelled items as parked.
 
 
 class NotANode(OSError):
@@ -133,7 +134,7 @@ class Node:
     async def _round_trip(
         self, connection: Connection, method: str, target: str, headers: dict[str, str], body: bytes
     ) -> Response:
-        headers = {"Host": self.url.netloc, "Content-Length": str(len(body)), **headers}
+        headers = {"Host": self.url.netloc, "User-Agent": USER_AGENT, "Content-Length": str(len(body)), **headers}
         head = "".join(f"{name}: {value}\r\n" for name, value in headers.items() if value)
         try:
             connection.transport.write(f"{method} {self.url.path}{target} HTTP/1.1\r\n{head}\r\n".encode() + body)

@@ -6,9 +6,9 @@ from contextlib import suppress
 from typing import Any
 
 from ._engine import Runner, engine
-from ._errors import Error, Gone, LeaseLost
-from ._holding import Hold, failure_reason, retry_delay
-from ._records import Attempt, Need, Object, Result, encode, given, millis
+from ._errors import Error, Gone, LeaseLost, needs_new_node
+from ._holding import Hold, failure_reason, release_later, retry_delay
+from ._records import Attempt, Need, Object, Result, Retried, encode, given, millis
 from ._session import Request, post
 
 
@@ -42,7 +42,7 @@ class Grant:
 
     @property
     def lost(self) -> bool:
-        """Whether the board refused a renewal, or none succeeded for the duration of the lease."""
+        """Whether the board has ended the lease, its time limit is over, or no renewal succeeded in time."""
         return self._held.loss() is not None
 
     def check(self) -> None:
@@ -78,6 +78,31 @@ class ItemGrant(Grant):
     def previous(self) -> list[Attempt]:
         """The latest earlier attempts at this item, with their reasons and their partial work."""
         return [Attempt.parse(attempt) for attempt in self._claimed.get("previous", ())]
+
+    @property
+    def retried(self) -> Retried | None:
+        """The note and the earlier result of an item that `retry` has put back, or None."""
+        return Retried.parse(self._claimed["retried"]) if "retried" in self._claimed else None
+
+    @property
+    def why(self) -> str:
+        """What kept the claim from being granted, such as "cancelled", "assigned", "paused" or "finished"."""
+        return "" if self else str(self.json.get("field", ""))
+
+    @property
+    def cancelled(self) -> bool:
+        """Whether the item was cancelled, before the claim or while you held it."""
+        return self._held.halt() == "cancelled" if self else self.why == "cancelled"
+
+    @property
+    def overdue(self) -> bool:
+        """Whether the attempt has exceeded its time limit."""
+        return bool(self) and self._held.halt() == "time_limit"
+
+    @property
+    def time_left(self) -> float | None:
+        """The seconds until the time limit, or None without one. It stays above 0, so it can serve as a timeout."""
+        return self._held.time_left()
 
     @property
     def _claimed(self) -> Object:
@@ -131,8 +156,14 @@ class AsyncLease(ItemGrant, AsyncGrant):
         )
         return await self._finish(request, "failed")
 
-    async def release(self, *, refund: bool = False) -> Result:
-        """Give the lease back. With `refund`, this attempt does not count."""
+    async def release(self, *, refund: bool = False, retry_after: float | None = None) -> Result:
+        """Give the lease back. With `refund`, this attempt does not count.
+
+        `retry_after` also refunds it, and delays the item for so many seconds, up to a day.
+        """
+        if retry_after is not None:
+            with needs_new_node():
+                return await self._finish(release_later(self.handle, retry_after), "postponed")
         return await self._finish(post(f"claims/{self.handle}/release", refund=refund), "given_back")
 
     async def heartbeat(self, *, extend: float | None = None) -> Result:

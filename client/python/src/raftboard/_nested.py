@@ -5,10 +5,10 @@ from contextlib import suppress
 
 from ._engine import log
 from ._errors import Error
+from ._rules import Counts
 from ._session import Session, get
 
 TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
-STATUSES = ("ready", "delayed", "blocked", "held", "parked", "done")
 
 
 async def warn_of_nested(session: Session, pattern: str) -> None:
@@ -17,6 +17,6 @@ async def warn_of_nested(session: Session, pattern: str) -> None:
     with suppress(Error, TimeoutError):  # A board without nested keys refuses, and needs no warning.
         async with asyncio.timeout(TIMEOUT):
             queue = await session.send(get("queue", pattern=pattern + "/**"))
-        if nested := sum(queue["counts"][status] for status in STATUSES):
+        if nested := sum(Counts.parse(queue["counts"]).values()):
             message = "%s is one level and leaves out nested items (%d); %s* matches them too"
             log.warning(message, pattern, nested, pattern)

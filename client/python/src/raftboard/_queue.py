@@ -7,17 +7,20 @@ from contextlib import asynccontextmanager
 from typing import Any
 
 from ._backlog import Item, Posted, item_json, prepare
+from ._causes import StopWork
 from ._client import Client
 from ._config import setting
 from ._engine import backoff, now
-from ._errors import Error
+from ._errors import Error, needs_new_node
 from ._holding import AdoptedClaim, BorrowedClaim, Claim
 from ._inherited import inherited_grant
+from ._jobs import run_until_halted
 from ._lease import AsyncLease
 from ._records import Object, Result, encode, millis
 from ._room import check_backlog
+from ._rules import Counts
 from ._session import Request, get
-from ._worker import Flag, StopWork, Worker, WorkSummary
+from ._worker import Flag, Worker, WorkSummary
 
 
 class QueueCalls(Client):
@@ -29,15 +32,19 @@ class QueueCalls(Client):
         priority: int | None = None,
         delay: float | None = None,
         needs: Sequence[str] = (),
+        after: Sequence[str] = (),
+        assignee: str | None = None,
         lease: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
-        """Post one item. The result is false if the key exists.
+        """Post one item. The result is false if the key exists. `Item` explains the options.
 
         With a handle in `lease`, the item is posted only while you hold that lease.
         """
-        body = encode(item_json(Item(key, value, priority=priority, delay=delay, needs=needs)))
-        return await self._write(Request("POST", "items", body, {"lease": lease}, key=idempotency_key or None))
+        item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
+        body = encode(item_json(item))
+        with needs_new_node():
+            return await self._write(Request("POST", "items", body, {"lease": lease}, key=idempotency_key or None))
 
     async def post_all(self, items: Iterable[Item], *, wait: float = 0, lease: str | None = None) -> Posted:
         """Post any number of items in batches, prerequisites first. Existing items stay as they are.
@@ -74,7 +81,8 @@ class QueueCalls(Client):
         deadline, failures = now() + wait, 0
         while True:
             try:
-                answer = await self._send(request)
+                with needs_new_node():
+                    answer = await self._send(request)
             except Error as error:
                 if error.code != "limit_board_bytes" or now() >= deadline:
                     raise
@@ -95,16 +103,26 @@ class QueueCalls(Client):
         wait: float = 0,
         takeover: bool = False,
         max_attempts: int | None = None,
+        time_limit: float | None = None,
     ) -> AsyncIterator[AsyncLease]:
         """Hold a key, or the next item of a pattern, for the length of a `with` block.
 
         The block also runs if the claim was not granted, so test the lease with `if`. Leaving the
         block releases an unfinished item, or fails it after an exception. If the lease was lost
         meanwhile, leaving raises LeaseLost. With `max_attempts`, which needs feature level 3, the board
-        parks the item if that attempt or a later one ends without a result or a refund.
+        parks the item if that attempt or a later one ends without a result or a refund. The attempt fails
+        `time_limit` seconds after the grant, however often it is renewed.
+
+        RetryAfter delays the item without using an attempt, and passes on like any other exception.
         """
         claim = Claim(
-            self._session, key=key, next=next, ttl_ms=millis(ttl), takeover=takeover, max_attempts=max_attempts or None
+            self._session,
+            key=key,
+            next=next,
+            ttl_ms=millis(ttl),
+            takeover=takeover,
+            max_attempts=max_attempts or None,
+            time_limit_ms=millis(time_limit) or None,
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
@@ -153,29 +171,36 @@ class QueueCalls(Client):
         max_attempts: int | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
+        time_limit: float | None = None,
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
         fails on attempt `max_attempts` is parked, as is one whose result is too large. Without that
-        limit or one in the namespace, an item that always fails is tried for ever.
+        limit or one in the namespace, an item that always fails is tried for ever. RetryAfter
+        delays the item without using an attempt.
+
+        A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
+        An async job is cancelled. A blocking job finds its lease lost, and if it does not return within
+        a second, the worker leaves its thread behind. Only with a concurrency of 1 and no time limit
+        does a blocking job run in the caller's thread, and the worker then waits for it.
         """
 
         async def checked(lease: AsyncLease) -> Any:
             result = function(lease)
             if not inspect.isawaitable(result):
                 raise StopWork("AsyncBoard.work needs an async function: use Board for a plain one")
-            return await result
+            return await run_until_halted(result, lease._held)
 
-        return await Worker(self, pattern, checked, ttl, until_empty, max_attempts, retry_after, stop).run(concurrency)
+        worker = Worker(self, pattern, checked, ttl, until_empty, max_attempts, retry_after, stop, time_limit)
+        return await worker.run(concurrency)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:
-        """Iterate over the items in one state: held, free, parked or done."""
+        """Iterate over the items in one state: held, free, parked, cancelled or done."""
         async for row in self._rows(get("claims", pattern=pattern, state=state), "claims"):
             yield row
 
     async def counts(self, pattern: str) -> dict[str, int]:
-        """Count the items that are ready, delayed, blocked, held, parked and done."""
-        counts = (await self._send(get("queue", pattern=pattern)))["counts"]
-        return {status: counts[status] for status in ("ready", "delayed", "blocked", "held", "parked", "done")}
+        """Count the items that are ready, delayed, blocked, held, parked and done, and the cancelled ones if any."""
+        return Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])

@@ -240,6 +240,16 @@ class Attempt(Record):
 
 
 @dataclass(frozen=True, kw_only=True)
+class Retried(Record):
+    """Who put an item back into the queue, and why. `get(result_ref)` reads the result that `worker` had made."""
+
+    by: str
+    note: str = ""
+    result_ref: str = ""
+    worker: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
 class SharedFile(Record):
     """One version of a shared file. `path` is "" if the version was asked for by its number."""
 

@@ -1,5 +1,6 @@
 """The results of a queue, and how many it no longer has."""
 
+import asyncio
 import heapq
 import pickle
 from collections.abc import AsyncIterator
@@ -8,10 +9,11 @@ from tempfile import SpooledTemporaryFile
 from typing import Literal
 
 from ._client import Client
-from ._engine import log
-from ._errors import Error
+from ._engine import log, now
+from ._errors import Error, RateLimited, Unavailable
 from ._nested import warn_of_nested
 from ._records import ItemResult, Object, Record
+from ._rules import Queue, count_again_in
 from ._session import get
 
 SPOOL_BYTES = 16 << 20
@@ -50,15 +52,22 @@ def _removed(page: Object) -> Removed:
 
 class ResultCalls(Client):
     async def results(
-        self, pattern: str, *, order: Literal["key", "posted"] = "key", unfinished: bool = False
+        self, pattern: str, *, order: Literal["key", "posted"] = "key", unfinished: bool = False, wait: float = 0
     ) -> AsyncIterator[ItemResult]:
         """Iterate over the done items, in the order of their keys or of their posting.
 
         `unfinished` adds the other items, each with its `status` and `reason`. For the order of posting,
         all rows are first read into a temporary file. A warning is logged if items were removed.
+
+        With `wait`, it first waits until no item can end by itself any more and the queue is not open.
+        It raises an Error with the code "timeout" if that takes more than so many seconds.
         """
         if order not in ("key", "posted"):
             raise ValueError('order must be "key" or "posted"')
+        if not wait >= 0:
+            raise ValueError("wait must be 0 or more seconds")
+        if wait:
+            await self._await_end(pattern, wait)
         rows = self._result_rows(pattern, unfinished)
         async for row in _as_posted(rows) if order == "posted" else rows:
             yield ItemResult.parse(row)
@@ -66,6 +75,28 @@ class ResultCalls(Client):
     async def removed(self, pattern: str) -> Removed:
         """Count the items of a pattern that were removed, and so are missing from `results`."""
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
+
+    async def _await_end(self, pattern: str, wait: float) -> None:
+        deadline = now() + wait
+        while True:
+            began = now()
+            try:
+                queue = Queue.parse(await self._send(get("queue", pattern=pattern)))
+            except (Unavailable, RateLimited) as error:
+                if now() >= deadline:
+                    raise
+                log.warning("the wait for the results of %s goes on after an error: %s", pattern, error)
+            else:
+                if not (queue.left or queue.open):
+                    break
+                if now() >= deadline:
+                    message = f"after {wait:g} s, {pattern} has {queue.left} unfinished items"
+                    hint = "the queue is open, so wait longer or call finish_queue" if queue.open else "wait longer"
+                    raise Error.make("timeout", message, hint, **queue.json)
+            await self._run(asyncio.sleep(min(count_again_in(now() - began), deadline - now())))
+        without = queue.counts["parked"], queue.counts["cancelled"], queue.stuck
+        if any(without):
+            log.warning("%s has items without a result: %d parked, %d cancelled and %d stuck", pattern, *without)
 
     async def _result_rows(self, pattern: str, unfinished: bool) -> AsyncIterator[Object]:
         request, warned = get("results", pattern=pattern, unfinished=unfinished or None, limit=1000), False

@@ -1,9 +1,8 @@
 """Finds what the board would refuse in the middle of a list of items, before any of it is posted."""
 
-import re
 from collections.abc import AsyncIterator
 
-from ._backlog import Backlog
+from ._backlog import Backlog, compile_pattern, prerequisites
 from ._client import Client
 from ._engine import log
 from ._errors import Error, Forbidden
@@ -27,7 +26,7 @@ async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -
 
 
 def _check_items(backlog: Backlog, board: Object) -> None:
-    namespaces = [(_compile(namespace["pattern"]), namespace) for namespace in board["namespaces"]]
+    namespaces = [(compile_pattern(namespace["pattern"]), namespace) for namespace in board["namespaces"]]
     for key, size in backlog.value_bytes.items():
         namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)
         if not namespace or namespace["mode"] != "leased":
@@ -49,10 +48,6 @@ def _check_items(backlog: Backlog, board: Object) -> None:
             )
 
 
-def _compile(pattern: str) -> re.Pattern[str]:
-    return re.compile(re.escape(pattern).replace(r"\*\*", ".+").replace(r"\*", "[^/]*"))
-
-
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     author = client._config.name or (await client._send(get("/v1/whoami")))["principal"]
     sizes = {row["key"]: _item_bytes(row, backlog.value_bytes[row["key"]], author) for row in _unsent(backlog, board)}
@@ -61,7 +56,9 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
         return
     # Items that exist need no room, and a full board drops old versions. Only the current ones are sure to stay.
     stays = 0
-    leased = [_compile(namespace["pattern"]) for namespace in board["namespaces"] if namespace["mode"] == "leased"]
+    leased = [
+        compile_pattern(namespace["pattern"]) for namespace in board["namespaces"] if namespace["mode"] == "leased"
+    ]
     try:
         async for row in _listing(client, board, backlog):
             stays += ENTRY_BYTES + len(row["key"]) + len(row["author"]) + row["bytes"]
@@ -101,15 +98,15 @@ async def _listing(client: Client, board: Object, backlog: Backlog) -> AsyncIter
         await client._send(get("keys", pattern="**", limit=1))
     except Forbidden:
         declared = [namespace["pattern"] for namespace in board["namespaces"]]
-        patterns = [text for text in declared if any(map(_compile(text).fullmatch, backlog.value_bytes))]
+        patterns = [text for text in declared if any(map(compile_pattern(text).fullmatch, backlog.value_bytes))]
     for pattern in patterns:
         async for row in client._rows(get("keys", pattern=pattern, limit=1000), "keys"):
             yield row
 
 
 def _item_bytes(row: Object, value_bytes: int, author: str) -> int:
-    needs = sum(NEED_BYTES + len(need) for need in row.get("needs", ()))
-    return ENTRY_BYTES + LEASE_BYTES + len(row["key"]) + len(author) + value_bytes + needs
+    needs = sum(NEED_BYTES + len(need) for need in prerequisites(row))
+    return ENTRY_BYTES + LEASE_BYTES + len(row["key"]) + len(author) + len(row.get("for", "")) + value_bytes + needs
 
 
 def _demands(sizes: dict[str, int], room: Object) -> list[tuple[str, int, int]]:

@@ -11,6 +11,7 @@ from urllib.parse import quote, urlencode
 from weakref import WeakValueDictionary
 
 from ._config import Config, check_header, read_token
+from ._endings import Endings
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._http import ClientRefused, Node, NotANode, Response
@@ -76,6 +77,7 @@ class Session:
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self.phases_read: dict[str, int] = {}
         self.holds: WeakValueDictionary[tuple[str, int], Hold] = WeakValueDictionary()  # By key and generation.
+        self.endings = Endings(self._ask_endings)
         self._rev = 0  # The highest that an answer has shown.
         self._went_back: Object | None = None
         self._has_loop = False
@@ -114,6 +116,10 @@ class Session:
         if "code" in answer:
             raise refusal(answer)
         return answer
+
+    async def _ask_endings(self, handles: list[str]) -> Object:
+        """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
+        return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
 
     async def _nest(self) -> None:
         """Keep the agent's loop open under its parent's. A node would open a missing one without a parent."""

@@ -6,31 +6,29 @@ import threading
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from ._causes import is_clean_exit, is_interruption, is_stray_cancellation
+from ._causes import StopWork, is_clean_exit, is_interruption, is_stray_cancellation, postponement
 from ._client import Client
 from ._engine import PARTING_TIME, backoff, first, log, now
-from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
-from ._holding import MAX_WAIT, ChainedClaim, Claim, with_reason
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
+from ._holding import MAX_WAIT, ChainedClaim, Claim, Hold, with_reason
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._records import encode, given, millis
+from ._rules import Queue, count_again_in
 from ._session import Request, get
 
 STOP_POLL = 0.1
-COUNT_EVERY = 0.5
 WARN_AT_ATTEMPT = 3
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 
-class StopWork(Exception):
-    """Raise this for a fault of the worker. The item keeps its attempt, and `work` raises it again."""
-
-
 class Stuck(Error):
-    """Only parked items remain, or items that need them. `json["parked"]` lists up to ten."""
+    """Only items remain that are parked, or blocked until somebody acts. `json["parked"]` lists up to ten causes."""
+
+    summary: "WorkSummary"  # What `work` would have returned.
 
 
 class Flag(Protocol):
@@ -41,23 +39,46 @@ class Flag(Protocol):
 
 @dataclass(frozen=True)
 class WorkSummary:
-    """The attempts of one call of `work`, by how they ended. `failed` includes parked items."""
+    """The attempts of one call of `work`, by how they ended. `failed` includes parked items and overdue jobs.
+
+    With `until_empty`, the last two count what the queue had at the end, whoever had worked on it.
+    """
 
     done: int = 0
     failed: int = 0
     given_back: int = 0
     detached: int = 0
     lost: int = 0
+    cancelled: int = 0
+    postponed: int = 0
+    cancelled_in_queue: int = field(default=0, compare=False)
+    for_others: int = field(default=0, compare=False)
 
 
 def _passes(error: Error) -> bool:
     return isinstance(error, Unavailable | RateLimited) or error.code == "limit_leases"
 
 
-def _refuses_limit(error: Error) -> bool:
-    """Below feature level 3 a claim cannot carry max_attempts, and older nodes do not know the field."""
-    unknown = error.code == "bad_request" and "max_attempts" in f"{error.json.get('field')} {error.message}"
-    return unknown or error.code == "not_active"
+def _ending(hold: Hold) -> str:
+    """Name the count of WorkSummary to which an attempt belongs."""
+    return (
+        hold.ended
+        or hold.ended_elsewhere
+        or {"cancelled": "cancelled", "time_limit": "failed"}.get(hold.halt(), "lost")
+    )
+
+
+def _stuck(pattern: str, queue: Queue) -> Stuck:
+    steps = {
+        "parked": "fix and unpark {} with board.retry",
+        "cancelled": 'put {} back with board.retry(status="cancelled"), '
+        "or give up what needs it with board.cancel(dependents=True)",
+        "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
+    }
+    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
+    hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
+    message = f"{pattern} has {queue.counts['parked']} parked items, and {queue.stuck} that are blocked until you act"
+    return Stuck.make("stuck", message, hint, **queue.json)
 
 
 def _some(keys: Iterable[str]) -> str:
@@ -80,6 +101,7 @@ class Worker:
     max_attempts: int | None
     retry_after: float | None
     stop: Flag | None
+    time_limit: float | None
 
     def __post_init__(self) -> None:
         self._stopped = False
@@ -88,6 +110,7 @@ class Worker:
         self._offer_limit_at = 0.0
         self._working: dict[Claim, str] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
+        self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
         self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
 
@@ -107,9 +130,12 @@ class Worker:
         except BaseException as error:
             self._abandon(error)
             raise
+        summary = WorkSummary(**self._counts, **self._at_end)
+        if isinstance(self._error, Stuck):
+            self._error.summary = summary
         if self._error:
             raise self._error
-        return WorkSummary(**self._counts)
+        return summary
 
     def _interrupt(self, error: BaseException) -> None:
         """The first Ctrl-C lets the other threads finish their items, and the second ends the wait for them."""
@@ -135,6 +161,9 @@ class Worker:
                     await self._series()
                     failures = 0
                 except Error as error:
+                    if isinstance(error, LeaseLost) and error.cause in HALTS:
+                        log.warning("the worker gives up a job: %s", error.message)
+                        continue
                     if not (_passes(error) or isinstance(error, LeaseLost)):
                         raise
                     await self._pause(error, failures)
@@ -152,12 +181,18 @@ class Worker:
         """Claim an item, and work for as long as each completion brings another."""
         run = self.client._run
         limit = self.max_attempts if self._offers_limit else None
-        claim = ChainedClaim(self.client._session, next=self.pattern, ttl_ms=millis(self.ttl), max_attempts=limit)
+        claim = ChainedClaim(
+            self.client._session,
+            next=self.pattern,
+            ttl_ms=millis(self.ttl),
+            max_attempts=limit,
+            time_limit_ms=millis(self.time_limit) or None,
+        )
         async with claim.scope(run):  # It refunds an attempt that `_attempt` did not end.
             try:
                 await run(self._acquire(claim))
             except Error as error:
-                if not (limit and _refuses_limit(error)):
+                if not (limit and error.code == "not_active"):  # Below feature level 3 a claim has no max_attempts.
                     raise
                 self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
             while claim.holds and not self._stopping:
@@ -168,7 +203,7 @@ class Worker:
                 finally:
                     del self._working[claim]
                     with self._counting:
-                        self._counts[hold.ended or hold.ended_elsewhere or "lost"] += 1
+                        self._counts[_ending(hold)] += 1
                 if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
                     return
                 await run(claim.holds[0].start())
@@ -191,28 +226,30 @@ class Worker:
                 began = now()
                 with suppress(Unavailable, RateLimited):  # The claim beside this reports an outage.
                     await self._stop_if_empty()
-                count_at = now() + min(COUNT_EVERY + 10 * (now() - began), 3)  # A long queue is costly to count.
+                count_at = now() + count_again_in(now() - began)
 
     async def _stop_if_empty(self) -> None:
-        queue = await self.client._session.send(get("queue", pattern=self.pattern))
-        counts = queue["counts"]
-        if counts["ready"] or counts["held"] or counts["delayed"] or counts["blocked"] > queue["stuck"]:
+        queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
+        if queue.left > queue.for_others or queue.open:
             return
         self._stopped = True
-        if counts["parked"] or queue["stuck"]:
-            message = f"{self.pattern} has {counts['parked']} parked items, and {queue['stuck']} that need a parked one"
-            hint = "fix and unpark " + ", ".join(item["key"] for item in queue["parked"])
-            self._error = self._error or Stuck.make("stuck", message, hint, **queue)
+        self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
+        if queue.counts["parked"] or queue.stuck:
+            self._error = self._error or _stuck(self.pattern, queue)
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
             result = await self.function(lease)
+            if lease._held.halt():  # What a stopped job returns is no result.
+                lease.check()
         except StopWork:
             self._stopped = True
             raise
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
                 raise
+            if (delay := postponement(error)) is not None:
+                return await self._postpone(lease, delay)
             if not _ends_worker(error):
                 return await self._fail(lease, error)
             self._stopped = True
@@ -250,6 +287,11 @@ class Worker:
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
                 await self._pause(error, failures)
                 failures += 1
+
+    async def _postpone(self, lease: AsyncLease, delay: float) -> None:
+        lease.check()
+        if not lease._held.ended:
+            await lease.release(retry_after=delay)
 
     async def _fail(self, lease: AsyncLease, error: BaseException) -> None:
         async def send(park: bool) -> None:

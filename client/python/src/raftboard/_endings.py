@@ -1,0 +1,53 @@
+"""Learns between renewals that the board has cancelled an item or ended its attempt."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
+from weakref import WeakSet
+
+from ._engine import log, now
+from ._errors import HALTS, Error, LeaseLost, is_unknown_to_node
+from ._records import Object
+
+if TYPE_CHECKING:
+    from ._holding import Hold
+
+ASK_EVERY = 1.0
+ASK_OLD_NODE_AFTER = 60.0  # It may be upgraded meanwhile.
+LEASES_PER_REQUEST = 4096
+
+
+class Endings:
+    """Asks about all leases of a session in one read, for as long as it holds any. It runs on the engine."""
+
+    def __init__(self, ask: Callable[[list[str]], Awaitable[Object]]) -> None:
+        self._ask = ask
+        self._holds: WeakSet[Hold] = WeakSet()
+        self._task: asyncio.Task[None] | None = None
+        self._quiet_until = 0.0
+
+    def watch(self, hold: "Hold") -> None:
+        self._holds.add(hold)
+        if not self._task or self._task.done():
+            self._task = asyncio.create_task(self._run())
+
+    async def _run(self) -> None:
+        while True:
+            await asyncio.sleep(ASK_EVERY)
+            held = [hold for hold in self._holds if not hold.over.is_set()]
+            if not held:
+                return
+            for start in range(0, len(held), LEASES_PER_REQUEST):
+                if now() >= self._quiet_until:
+                    await self._check({hold.grant["lease"]: hold for hold in held[start : start + LEASES_PER_REQUEST]})
+
+    async def _check(self, holds: dict[str, "Hold"]) -> None:
+        try:
+            for row in (await self._ask(list(holds)))["ended"]:
+                if row["cause"] in HALTS:  # A renewal reports the other causes, with the board's own words.
+                    await holds[row["lease"]].refused(LeaseLost.halt(row["key"], row["cause"]))
+        except Error as error:  # The renewals report an outage or a refused credential.
+            if is_unknown_to_node(error):
+                self._quiet_until = now() + ASK_OLD_NODE_AFTER
+        except Exception:
+            log.exception("looking for cancelled items failed unexpectedly, and is tried again")

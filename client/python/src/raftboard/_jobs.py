@@ -1,0 +1,105 @@
+"""Stops a worker's job when its item is cancelled or its time limit is over."""
+
+import asyncio
+import contextvars
+import queue
+import threading
+from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
+from contextlib import suppress
+from typing import Any
+
+from ._causes import StopWork, is_interruption
+from ._engine import log, now
+from ._holding import Hold
+
+GRACE = 1.0  # How long a blocking job has to notice its loss before another takes its place.
+
+Jobs = queue.SimpleQueue[Callable[[], None] | None]
+
+
+async def run_until_halted(job: Awaitable[Any], hold: Hold) -> Any:
+    """Await a job, and cancel it when it must stop."""
+
+    def halt(_: object) -> None:
+        if running and not limit.expired():
+            limit.reschedule(0)
+
+    running = True
+    async with asyncio.timeout(hold.time_left()) as limit:
+        halted = asyncio.wrap_future(hold.halted)
+        halted.add_done_callback(halt)
+        try:
+            return await job
+        finally:
+            running = False
+            halted.cancel()
+
+
+class JobThreads:
+    """Runs blocking jobs. Python cannot interrupt a thread, so one that does not stop is left behind."""
+
+    def __init__(self) -> None:
+        self._context = contextvars.copy_context()
+        self._idle: queue.SimpleQueue[Jobs] = queue.SimpleQueue()
+        self._closed = False
+
+    def run(self, job: Callable[[], Any], hold: Hold) -> Any:
+        outcome: Future[Any] = Future()
+        news: queue.SimpleQueue[object] = queue.SimpleQueue()  # Ctrl-C could leave the lock of an Event held.
+
+        def call() -> None:
+            try:
+                outcome.set_result(job())
+            except BaseException as error:
+                outcome.set_exception(error)
+
+        outcome.add_done_callback(news.put)
+        hold.halted.add_done_callback(news.put)
+        thread = self._take()
+        try:
+            thread.put(call)
+            while not (outcome.done() or hold.halted.done()) and (left := hold.limit_at - now()) > 0:
+                with suppress(queue.Empty):
+                    news.get(timeout=min(left, 1))  # On Windows, Ctrl-C does not end a wait.
+            deadline = now() + GRACE
+            while not outcome.done() and (left := deadline - now()) > 0:
+                with suppress(queue.Empty):
+                    news.get(timeout=left)
+        except BaseException as error:
+            thread.put(None)
+            if is_interruption(error):
+                hold.session.clean_up(hold.give_up())
+            raise
+        if not outcome.done():
+            thread.put(None)
+            log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.grant["key"])
+            raise TimeoutError("the job did not stop in time")
+        self._idle.put(thread)
+        if self._closed:  # A second Ctrl-C ends `work` before its jobs.
+            self.close()
+        return outcome.result()
+
+    def close(self) -> None:
+        self._closed = True
+        with suppress(queue.Empty):
+            while True:
+                self._idle.get_nowait().put(None)
+
+    def _take(self) -> Jobs:
+        """Threads are reused, because a job may keep a connection in a thread-local variable."""
+        with suppress(queue.Empty):
+            return self._idle.get_nowait()
+        jobs: Jobs = queue.SimpleQueue()
+        try:
+            threading.Thread(
+                target=self._context.copy().run, args=[_serve, jobs], name="raftboard-job", daemon=True
+            ).start()
+        except RuntimeError as error:
+            raise StopWork(f"{error}: give the job's calls a timeout, so that hung threads end") from error
+        return jobs
+
+
+def _serve(jobs: Jobs) -> None:
+    while job := jobs.get():
+        job()

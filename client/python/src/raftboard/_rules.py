@@ -1,0 +1,156 @@
+"""The state of a queue, and the rules that pause it, limit it or keep it open."""
+
+import math
+import re
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from typing import Any, NamedTuple, Self
+
+from ._client import Client
+from ._engine import log
+from ._errors import Error, needs_new_node
+from ._records import Object, Record, millis
+from ._session import get, post
+
+_UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
+_RATE = re.compile(r"(\d+) */ *(\d+(?:\.\d+)?)? *(ms|s|m|h|d|sec|second|min|minute|hour|day)(?:(?<=\w{3})s)?")
+
+
+class Rate(NamedTuple):
+    """At most `grants` within any `seconds`."""
+
+    grants: int
+    seconds: float
+
+
+class Counts(dict[str, int]):
+    """Items by status. "cancelled" reads as 0 while it is absent, so the dict of other queues stays as it was."""
+
+    @classmethod
+    def parse(cls, counts: Object) -> Self:
+        usual = {status: counts[status] for status in ("ready", "delayed", "blocked", "held", "parked", "done")}
+        return cls(usual | ({"cancelled": counts["cancelled"]} if counts.get("cancelled") else {}))
+
+    def __missing__(self, status: str) -> int:
+        if status != "cancelled":
+            raise KeyError(status)
+        return 0
+
+
+@dataclass(frozen=True, kw_only=True)
+class Rule(Record):
+    """The rule of a pattern. `holds_back` is "paused", "running_limit" or "rate_limit" while it allows no grant."""
+
+    pattern: str
+    paused: bool
+    open: bool
+    max_running: int | None = None
+    rate: Rate | None = None
+    running: int
+    holds_back: str = ""
+    author: str
+    reason: str = ""
+    counts: dict[str, int] = field(default_factory=dict, hash=False)
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        rate, counts = members.get("rate"), members.get("counts")
+        return replace(
+            super().parse(members),
+            rate=Rate(rate["count"], rate["per_ms"] / 1000) if rate else None,
+            counts=Counts.parse(counts) if counts else {},
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class Queue(Record):
+    """The items of a pattern. The `stuck` ones are blocked until somebody acts."""
+
+    counts: dict[str, int]
+    stuck: int
+    open: bool = False
+    for_others: int = 0
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members), counts=Counts.parse(members["counts"]))
+
+    @property
+    def left(self) -> int:
+        """How many items can still end by themselves, including those that are assigned to others."""
+        return sum(self.counts[status] for status in ("ready", "delayed", "blocked", "held")) - self.stuck
+
+
+def count_again_in(took: float) -> float:
+    """The pause between two counts of a queue. A long queue is costly to count."""
+    return min(0.5 + 10 * took, 3)
+
+
+def _rate_json(rate: str | tuple[int, float] | int) -> Object:
+    if rate in (0, "0", "none"):
+        return {"count": 0}
+    if isinstance(rate, tuple):
+        return {"count": rate[0], "per_ms": millis(rate[1])}
+    if not (isinstance(rate, str) and (parts := _RATE.fullmatch(rate.strip()))):
+        raise ValueError(f'{rate!r} is not a rate: write "100/m", "5/10s" or (grants, seconds), or 0 for no limit')
+    per_ms = Decimal(parts[2] or 1) * _UNIT_MS.get(parts[3], _UNIT_MS[parts[3][0]])
+    return {"count": int(parts[1]), "per_ms": math.ceil(per_ms)}
+
+
+class RuleCalls(Client):
+    async def pause_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:
+        """Grant no more items of a pattern. Held items finish. Return the rules that overlap the pattern."""
+        return await self._set_rule(pattern, reason, paused=True)
+
+    async def resume_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:
+        """End the pause of exactly this pattern. A warning is logged if another rule still pauses its items."""
+        rules = await self._set_rule(pattern, reason, paused=False)
+        _warn_of("pauses them", pattern, [rule for rule in rules if rule.paused])
+        return rules
+
+    async def limit_queue(
+        self,
+        pattern: str,
+        *,
+        running: int | None = None,
+        rate: str | tuple[int, float] | int | None = None,
+        reason: str = "",
+    ) -> list[Rule]:
+        """Limit how many items of a pattern are held at once, or start within a time, across all workers.
+
+        `rate` is a text such as "100/m" or "5/10s", or (grants, seconds). 0 removes a limit, and None keeps it.
+        """
+        if running is None and rate is None:
+            raise ValueError('give running=N or rate="100/m", or 0 to remove a limit')
+        per_time = None if rate is None else _rate_json(rate)
+        rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time)
+        no_running, no_rate = running == 0, per_time and not per_time["count"]
+        _warn_of("limits them", pattern, [r for r in rules if (no_running and r.max_running) or (no_rate and r.rate)])
+        return rules
+
+    async def open_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:
+        """Say that more items are coming, so that `until_empty` and `results(wait=…)` keep waiting."""
+        return await self._set_rule(pattern, reason, open=True)
+
+    async def finish_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:
+        """Say that no more items are coming. A warning is logged if another rule still keeps the queue open."""
+        rules = await self._set_rule(pattern, reason, open=False)
+        _warn_of("keeps them open", pattern, [rule for rule in rules if rule.open])
+        return rules
+
+    async def rules(self, pattern: str | None = None) -> list[Rule]:
+        """List all rules, or those that overlap a pattern, with the counts of their items."""
+        with needs_new_node():
+            return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
+
+    async def _set_rule(self, pattern: str, reason: str, **changes: Any) -> list[Rule]:
+        with needs_new_node():
+            answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
+        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
+            raise Error(answer)
+        return [Rule.parse(rule) for rule in answer.get("rules", ())]
+
+
+def _warn_of(effect: str, pattern: str, rules: list[Rule]) -> None:
+    for rule in rules:
+        log.warning("the rule of %s covers items of %s, and still %s: change it too", rule.pattern, pattern, effect)

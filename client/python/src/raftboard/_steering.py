@@ -1,0 +1,139 @@
+"""Cancelling, retrying and editing items."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ._backlog import key_list
+from ._client import Client
+from ._engine import log
+from ._errors import Error, needs_new_node
+from ._records import Object, Record, encode, given, millis
+from ._session import Request
+
+STEERING_TIME = 600.0  # One request takes all steps, however many items there are.
+
+_UNCHANGED: Any = ...  # None is a value.
+
+
+@dataclass(frozen=True, kw_only=True)
+class Steered(Record):
+    """What `cancel`, `retry` or `edit` did. It is false if selected items had to stay as they are.
+
+    `dependents` were cancelled along with the `changed` items. `held` counts the leases that a cancel
+    ended, or the items that an edit left alone. You may not change the `forbidden` items, and a retry
+    `skipped` those that have lost their input or would wait for themselves.
+    """
+
+    changed: int
+    dependents: int = 0
+    held: int = 0
+    forbidden: int = 0
+    skipped: int = 0
+    dry_run: bool = False
+    left_alone: int = 0  # The sum of those that make it false.
+
+    def __bool__(self) -> bool:
+        return not self.left_alone
+
+
+class SteeringCalls(Client):
+    async def cancel(
+        self,
+        items: str | Sequence[str],
+        *,
+        reason: str = "",
+        dependents: bool = False,
+        status: str | Sequence[str] = (),
+        dry_run: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Steered:
+        """Withdraw the unfinished items of a key, a pattern or a list of keys. Their holders lose their leases.
+
+        `dependents` also cancels the items that need them. `status` selects only items with that status,
+        and `dry_run` only counts. A single key that cannot be changed raises an Error. Otherwise such
+        items make the result false, and a warning is logged.
+        """
+        body = given(reason=reason or None, dependents=dependents or None)
+        return await self._steer("cancel", items, status, dry_run, idempotency_key, body)
+
+    async def retry(
+        self,
+        items: str | Sequence[str],
+        *,
+        status: str | Sequence[str] = "parked",
+        note: str = "",
+        dry_run: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Steered:
+        """Put parked items back into the queue, or those whose `status` is cancelled, done or delayed.
+
+        The next claimant finds the note and the earlier result in `lease.retried`. See `cancel` for the rest.
+        """
+        # Without a status, the route only ends delays.
+        return await self._steer("retry", items, status or "parked", dry_run, idempotency_key, given(note=note or None))
+
+    async def edit(
+        self,
+        items: str | Sequence[str],
+        *,
+        priority: int | None = None,
+        delay: float | None = None,
+        needs: Sequence[str] | None = None,
+        after: Sequence[str] | None = None,
+        assignee: str | None = None,
+        value: Any = _UNCHANGED,
+        reason: str = "",
+        status: str | Sequence[str] = (),
+        dry_run: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Steered:
+        """Change items that nobody holds. What you leave out stays as it is. See `cancel` for the rest.
+
+        `delay` counts from now, and 0 ends a delay. `needs` and `after` replace their lists.
+        The assignee "" lets anybody claim the item.
+        """
+        body = given(
+            priority=priority,
+            delay_ms=millis(delay),
+            needs=None if needs is None else key_list("needs", needs),
+            after=None if after is None else key_list("after", after),
+            reason=reason or None,
+            **{"for": assignee},
+        )
+        if value is not _UNCHANGED:
+            body["value"] = value
+        return await self._steer("edit", items, status, dry_run, idempotency_key, body)
+
+    async def _steer(
+        self,
+        verb: str,
+        items: str | Sequence[str],
+        status: str | Sequence[str],
+        dry_run: bool,
+        key: str | None,
+        body: Object,
+    ) -> Steered:
+        selection: Object = {"pattern": items} if isinstance(items, str) else {"keys": list(items)}
+        if selection.get("keys") == []:
+            return Steered.parse({"changed": 0, "dry_run": dry_run})
+        statuses = [status] if isinstance(status, str) else list(status)
+        data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
+        with needs_new_node():
+            answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
+        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
+            raise Error(answer)
+        left_alone = {
+            "only their poster, an orchestrator or an operator may change them": answer.get("forbidden", 0),
+            "they have lost their input, or would wait for themselves": answer.get("skipped", 0),
+            "they are held, so edit them once their attempts end": answer.get("held", 0) if verb == "edit" else 0,
+        }
+        steered = Steered.parse(answer | {"left_alone": sum(left_alone.values())})
+        if not dry_run:
+            selected = items if isinstance(items, str) else "the given keys"
+            for why, count in left_alone.items():
+                if count:
+                    log.warning("%s left %d of the items of %s as they are: %s", verb, count, selected, why)
+            if steered and not (steered.changed or steered.dependents):
+                log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
+        return steered
