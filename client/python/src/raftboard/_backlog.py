@@ -87,7 +87,7 @@ class Backlog:
 def prepare(items: Iterable[Item]) -> Backlog:
     """Make the bodies of the requests. The list's hash lets the board resume an interrupted run."""
     rows = [item_json(item) for item in _ordered(items)]
-    dependents = Counter(need for row in rows for need in set(prerequisites(row)))
+    dependents = Counter(need for row in rows for need in prerequisites(row))
     digest = hashlib.sha256()
     starts: list[int] = []
     value_bytes = {}
