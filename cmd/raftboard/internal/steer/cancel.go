@@ -59,7 +59,7 @@ func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total
 	if err == nil && (counts.GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0) {
 		return
 	}
-	stuck := "any dependents"
+	stuck := "the dependents of those items, if they have any,"
 	if max(total.Changed, counts.GetCancelled())+counts.GetBlocked() <= maxCounted {
 		trial := s.Selection
 		if trial.DryRun = true; !s.DryRun {

@@ -26,7 +26,7 @@ func (a *app) editCommand() *cobra.Command {
 	var changes client.Changes
 	var c *cobra.Command
 	c = a.itemCommand(cli.Verb{Use: "edit KEY|PATTERN", Short: "Change the priority, delay, prerequisites, assignee or input of items",
-		Long: `What no flag names stays as it is. --needs '', --after '' and --for '' clear, and --delay 0 ends a delay.
+		Long: `edit changes only what its flags name. --needs '', --after '' and --for '' clear, and --delay 0 ends a delay.
 edit leaves held items alone, and refuses a change that would make an item wait for itself. A single key
 may also be done or cancelled, so you can correct its input before you retry it.
 

@@ -120,6 +120,9 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	if err != nil {
 		if total.Changed+total.Dependents > 0 && !s.DryRun {
 			a.console.WarnOfLoss("%s before it stopped, and perhaps one more batch; run the command again to %s the rest", act.summary(s, total), act.verb)
+			if act.verb == "retry" && slices.Contains(s.Statuses, done) {
+				a.console.WarnOfLoss("a second run also retries the items that workers have completed again by then")
+			}
 		}
 		return a.explainRefusal(act, s, cli.Refused(err))
 	}
@@ -212,7 +215,12 @@ func (a *app) explainNothing(ctx context.Context, b *client.Board, act action, s
 	case s.isKey() && holds == "1 "+act.past:
 		a.console.Warn("note: %s is %s already", s.Pattern, act.past)
 	case len(wanted.present(counts)) > 0 || s.isKey():
-		a.console.Suggest("note: there was nothing to change; {word $pattern} has $holds", s.Pattern, holds)
+		a.console.Suggest("note: there was nothing to $verb, although {word $pattern} has $holds", act.verb, s.Pattern, holds)
+		if act.verb == "edit" {
+			a.console.Warn("hint: --delay alone passes over the items that have ended")
+		}
+		a.console.Suggest("hint: a key that was claimed without a post is a lock and no item; {claims $pattern --all} lists the keys, "+
+			"and {why KEY} shows what frees one", s.Pattern)
 	default:
 		a.console.Suggest("note: {word $pattern} has no $wanted item; it has $holds", s.Pattern, wanted, holds)
 		if others := act.worthSuggesting().present(counts); len(others) > 0 {
