@@ -95,6 +95,7 @@ func mayImport() map[string][]string {
 		"fsm/view":         {"fsm/pb", "fsm/state", "internal/fence"},
 		"fsm/phase":        {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/steer":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/insight":      {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/transcript":   {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm/files":        {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":              {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files"},

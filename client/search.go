@@ -6,7 +6,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Search finds keys and items by text, status or holder. It returns no values, so it records no reads.
+// Search finds keys and items by text, status, holder or failure. It returns no values and records no reads, unless the
+// query asks for Previews. A node before 0.3.0 refuses Previews and Failure.
 func (b *Board) Search(ctx context.Context, q *wirepb.SearchQuery, opts ReadOptions) (*wirepb.SearchAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Search{Search: q}})
 	return resp.GetSearch(), at, err

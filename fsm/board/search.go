@@ -25,6 +25,7 @@ type SearchFilter struct {
 	OldestFirst bool // return the items that were claimed longest ago, in one page
 	Limit       uint32
 	After       string
+	Failure     func(*boardpb.Lease) bool // only the parked or retrying items that pass this test
 }
 
 // Match is a key that Search found. It has an entry, a lease or both.
@@ -33,6 +34,15 @@ type Match struct {
 	Entry *boardpb.Entry
 	LeaseRow
 	Stalled bool
+}
+
+// Values finds the input and the result of a match that has a lease.
+func (m Match) Values(b *state.Board) Finished { return anyStatus(b, m.Lease) }
+
+// ItemPattern parses the pattern of a read of items, and refuses one that meets no leased namespace.
+func ItemPattern(b *state.Board, text string) (state.Pattern, *boardpb.Result) {
+	p, _, r := itemPattern(b, text)
+	return p, r
 }
 
 // Matches is a page of a search. It is only empty if nothing more matches.
@@ -101,14 +111,14 @@ func newSearch(b *state.Board, f SearchFilter) (s *search, r *boardpb.Result) {
 	}
 	switch {
 	case s.status == 0 && f.Status != "" && f.Status != "retrying":
-		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, parked and done", clip(f.Status))
+		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, parked, cancelled and done", clip(f.Status))
 	case len(f.Text) > maxSearchText:
 		r = bad("text", "%d bytes; at most %d", len(f.Text), maxSearchText)
 	case f.OldestFirst && (f.Status == "" || f.After != ""):
 		r = bad("oldest_first", "it needs a status, and has no further pages")
 	case f.After != "" && state.CheckKey(f.After) != "":
 		r = checkAfter(state.CheckKey(f.After))
-	case f.Status != "" && f.Pattern != "":
+	case (f.Status != "" || f.Failure != nil) && f.Pattern != "":
 		s.pattern, _, r = itemPattern(b, f.Pattern)
 	default:
 		s.pattern, r = readPattern(b, cmp.Or(f.Pattern, "**"))
@@ -116,19 +126,22 @@ func newSearch(b *state.Board, f SearchFilter) (s *search, r *boardpb.Result) {
 	return s, r
 }
 
-// walk calls each for the matches. It passes their leases only if the filter names a status or a holder.
+// walk calls each for the matches. It passes their leases only if the filter names a status, a holder or a failure.
 func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool) {
 	prefix := s.pattern.Prefix()
 	item := func(key string, l *boardpb.Lease) bool {
 		matches := s.pattern.Match(key) && (s.Holder == "" || l.Owner == s.Holder) &&
-			(s.Status != "stalled" || s.stalled(l)) && (s.Status != "retrying" || retrying(l)) &&
+			(s.Status != "stalled" || s.stalled(l)) && (s.Status != "retrying" || state.Retrying(l)) &&
+			(s.Failure == nil || (s.status == 0 || l.Status() == s.status) && s.Failure(l)) &&
 			(s.Text == "" || s.hasText(key, s.b.Key(key)) || s.contains(l.Reason))
 		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
 	}
 	switch {
+	case s.Failure != nil, s.Status == "retrying":
+		s.b.TriedItems(from, item)
 	case s.status != 0:
 		s.b.ItemsWithStatus(s.status, from, item)
-	case s.Status != "" || s.Holder != "":
+	case s.Holder != "":
 		s.b.PeekLeases(from, item)
 	default:
 		s.b.Keys(from, func(key string, k *state.Key) bool {
@@ -143,10 +156,6 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 func (s *search) stalled(l *boardpb.Lease) bool {
 	late := func(expires int64) bool { return expires-s.b.T() < l.DurationMs/2 }
 	return l.GetState() == held && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
-}
-
-func retrying(l *boardpb.Lease) bool {
-	return l.Posted && (l.State == free && l.Attempts > 0 || l.State == held && l.Attempts > 1)
 }
 
 func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }

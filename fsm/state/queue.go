@@ -15,7 +15,14 @@ func isDone(l *boardpb.Lease) bool    { return l.Status() == boardpb.ItemStatus_
 // countLease adds one lease to the count of its status, or with sign -1 takes it away.
 func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
 	n := uint64(sign) // -1 wraps, and adding it subtracts
-	switch l.Status() {
+	countStatus(c, l.Status(), n)
+	if l.GetAssignee() != "" && l.Pending() {
+		c.Assigned += n
+	}
+}
+
+func countStatus(c *boardpb.NamespaceCounts, s boardpb.ItemStatus, n uint64) {
+	switch s {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		c.Held += n
 	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
@@ -30,9 +37,6 @@ func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
 		c.Ready += n
 	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		c.Cancelled += n
-	}
-	if l.GetAssignee() != "" && l.Pending() {
-		c.Assigned += n
 	}
 }
 
@@ -60,7 +64,7 @@ func CompareQueued(a, b *boardpb.Lease) int {
 // indexItem enters a lease record into the orders that depend on the table of namespaces.
 func (b *board) indexItem(l *boardpb.Lease, stored *packed) {
 	if space := b.space(l.Key); space != nil {
-		b.statuses.add(stored)
+		b.statuses.add(l, stored)
 		b.followItem(space, l, +1)
 	}
 }

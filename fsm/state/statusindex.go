@@ -9,13 +9,24 @@ import (
 )
 
 // statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
-// few among many ready and done ones.
-type statusIndex [3]struct {
+// few among many ready and done ones. The slot triedSlot holds the items that are parked or being retried.
+type statusIndex [4]struct {
 	items     btree.Map[string, *packed]
 	published *btree.Map[string, *packed] // the copy that Views hold; nil after a change
 }
 
-type publishedStatuses [3]*btree.Map[string, *packed]
+type publishedStatuses [4]*btree.Map[string, *packed]
+
+const triedSlot = 3
+
+// Retrying tells whether an item is unfinished after an earlier attempt.
+func Retrying(l *boardpb.Lease) bool {
+	return l.Posted && (l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Attempts > 0 || isHeld(l) && l.Attempts > 1)
+}
+
+func isTried(l *boardpb.Lease) bool {
+	return Retrying(l) || l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
+}
 
 func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
 	switch s {
@@ -29,10 +40,14 @@ func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
 	return 0, false
 }
 
-func (x *statusIndex) add(l *packed) {
-	if i, indexed := statusSlot(l.status()); indexed {
-		x[i].items.Set(l.key(), l)
+func (x *statusIndex) add(l *boardpb.Lease, stored *packed) {
+	if i, indexed := statusSlot(stored.status()); indexed {
+		x[i].items.Set(stored.key(), stored)
 		x[i].published = nil
+	}
+	if isTried(l) {
+		x[triedSlot].items.Set(stored.key(), stored)
+		x[triedSlot].published = nil
 	}
 }
 
@@ -40,6 +55,10 @@ func (x *statusIndex) remove(l *boardpb.Lease) {
 	if i, indexed := statusSlot(l.Status()); indexed {
 		x[i].items.Delete(l.Key)
 		x[i].published = nil
+	}
+	if isTried(l) {
+		x[triedSlot].items.Delete(l.Key)
+		x[triedSlot].published = nil
 	}
 }
 
@@ -61,6 +80,26 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	} else if b.statuses[i] != nil {
 		b.statuses[i].Ascend(from, peek)
 	}
+}
+
+// TriedItems is PeekLeases for the items that are parked or being retried, and looks at no others. It always shows the present.
+func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
+	if tried := b.statuses[triedSlot]; tried != nil {
+		tried.Ascend(from, peeking(each, false))
+	}
+}
+
+// CountStatuses counts the items under a prefix whose keys pass a test. It decodes no record, so it leaves Assigned out.
+func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boardpb.NamespaceCounts {
+	c := new(boardpb.NamespaceCounts)
+	b.packedLeases(prefix, func(key string, l *packed) bool {
+		if _, lock := PhaseOf(key); !lock && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED && matches(key) {
+			countStatus(c, l.status(), 1)
+			c.Entries++
+		}
+		return strings.HasPrefix(key, prefix)
+	})
+	return c
 }
 
 // ItemsUnder calls each for the lease records of a pattern whose status passes a test, which may be nil. It reads no

@@ -15,7 +15,7 @@ func (a *api) groups() []group {
 		loopRoutes(),
 		hookRoutes(),
 		keyRoutes(),
-		searchRoutes(),
+		searchRoutes(), insightRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),

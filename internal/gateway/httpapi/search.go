@@ -13,20 +13,23 @@ func searchRoutes() group {
 			handler: handle(search), answer: "rev:int matches:[Match] total?:int next?"},
 		{method: "GET", path: onBoard + "/counts", id: "getCounts", summary: "Count the items of each queue, in constant time",
 			handler: handle(getCounts), answer: "rev:int incarnation time:time closed:bool bytes:int max_bytes:int completes:int without:[string] queues:[Counts]"},
-	}, shapes: shapes{"Match": "key version?:int author? time?:time summary? claim?:Claim stalled?:bool"}}
+	}, shapes: shapes{"Match": "key version?:int author? time?:time summary? claim?:Claim stalled?:bool input?:Preview result?:Preview error?:Preview value?:Preview"}}
 }
 
 func search(q *request, in *struct {
 	itemPage
 	Pattern     string `query:"pattern" doc:"The default is every key."`
 	Text        string `query:"text" doc:"Up to 256 bytes to find, in any letter case, in the key, a kept version or the reason of the last failure."`
-	Status      string `query:"status" enum:"ready delayed blocked held stalled retrying parked done" doc:"A stalled item is held with less than half of its lease left. A retrying one is unfinished after an earlier attempt."`
+	Status      string `query:"status" enum:"ready delayed blocked held stalled retrying parked cancelled done" doc:"A stalled item is held with less than half of its lease left. A retrying one is unfinished after an earlier attempt."`
 	Holder      string `query:"holder" doc:"Only what this principal holds or has completed."`
+	Failure     string `query:"failure" doc:"Only the items of the group with this id in GET /failures."`
+	Previews    bool   `query:"previews" doc:"Add the start of each input, result or value, and the end of each error. Results and values then count as read."`
 	Count       bool   `query:"count" doc:"Add the total of all pages."`
 	OldestFirst bool   `query:"oldest_first" doc:"Return one page with the items of a status that were claimed longest ago."`
 }) (jsonform.Object, error) {
 	found, read, err := q.board.Search(q.ctx, &wirepb.SearchQuery{Pattern: in.Pattern, Text: in.Text, Status: in.Status, Holder: in.Holder,
-		Count: in.Count, OldestFirst: in.OldestFirst, Limit: in.Limit, After: in.After}, q.readOptions(in.reading))
+		Failure: in.Failure, Previews: in.Previews, Count: in.Count, OldestFirst: in.OldestFirst, Limit: in.Limit, After: in.After},
+		q.readOptions(in.reading))
 	o := jsonform.Obj("rev", read.Rev, "matches", jsonform.Each(found.GetRows(), q.matchJSON))
 	if in.Count {
 		o.Add("total", found.GetTotal())
@@ -45,6 +48,10 @@ func (q *request) matchJSON(row *wirepb.SearchRow) jsonform.Object {
 		o.Add("claim", q.claimJSON(row.Lease))
 	}
 	o.AddSet("stalled", row.Stalled)
+	o.AddSet("input", jsonform.Preview(row.Input))
+	o.AddSet("result", jsonform.Preview(row.Result))
+	o.AddSet("error", jsonform.Preview(row.Error))
+	o.AddSet("value", jsonform.Preview(row.Value))
 	return o
 }
 

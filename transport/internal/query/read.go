@@ -133,7 +133,7 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 	case *wirepb.ReadRequest_Leases:
 		return leases(b, q.Leases, answer)
 	case *wirepb.ReadRequest_Search:
-		return search(b, q.Search, answer)
+		return search(b, actor, q.Search, answer)
 	case *wirepb.ReadRequest_Desks:
 		answer.Answer = &wirepb.ReadResponse_Desks{Desks: listDesks(b, q.Desks)}
 	case *wirepb.ReadRequest_Queue:
@@ -144,6 +144,16 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 		return readEndings(b, actor, q.Endings, answer)
 	case *wirepb.ReadRequest_Results:
 		return readResults(b, actor, q.Results, answer)
+	case *wirepb.ReadRequest_Failures:
+		return readFailures(b, q.Failures, answer)
+	case *wirepb.ReadRequest_Graph:
+		return readGraph(b, actor, q.Graph, answer)
+	case *wirepb.ReadRequest_Workers:
+		return readWorkers(b, q.Workers, answer)
+	case *wirepb.ReadRequest_Activity:
+		return readActivity(b, q.Activity, answer)
+	case *wirepb.ReadRequest_Forecast:
+		return readForecast(b, q.Forecast, answer)
 	case *wirepb.ReadRequest_Events:
 		return events(b, q.Events, answer)
 	case *wirepb.ReadRequest_Describe:
@@ -377,11 +387,12 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		*wirepb.ReadRequest_Content, *wirepb.ReadRequest_Diff:
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Search:
-		if request.GetSearch().GetStatus() != "" {
+		if q := request.GetSearch(); q.GetStatus() != "" || q.GetFailure() != "" {
 			return boardpb.Surface_SURFACE_LEASE
 		}
 		return boardpb.Surface_SURFACE_KV
-	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results:
+	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
+		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

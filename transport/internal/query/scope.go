@@ -59,6 +59,16 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(q.Queue.Pattern)
 	case *wirepb.ReadRequest_Results:
 		return keys(q.Results.Pattern)
+	case *wirepb.ReadRequest_Failures:
+		return keys(cmp.Or(q.Failures.Pattern, "**"))
+	case *wirepb.ReadRequest_Workers:
+		return keys(cmp.Or(q.Workers.Pattern, "**"))
+	case *wirepb.ReadRequest_Activity:
+		return keys(cmp.Or(q.Activity.Pattern, "**"))
+	case *wirepb.ReadRequest_Graph:
+		return keys(q.Graph.Key)
+	case *wirepb.ReadRequest_Forecast:
+		return keys(forecastPatterns(q.Forecast)...)
 	case *wirepb.ReadRequest_Diff:
 		return keys(cmp.Or(q.Diff.Pattern, "**"))
 	case *wirepb.ReadRequest_View:

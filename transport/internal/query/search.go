@@ -2,6 +2,7 @@ package query
 
 import (
 	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
@@ -9,9 +10,15 @@ import (
 
 const desksPerPage = 1000
 
-func search(b *state.Board, q *wirepb.SearchQuery, answer *wirepb.ReadResponse) *boardpb.Result {
-	found, refused := board.Search(b, board.SearchFilter{Pattern: q.Pattern, Text: q.Text, Status: q.Status, Holder: q.Holder,
-		Count: q.Count, OldestFirst: q.OldestFirst, Limit: q.Limit, After: q.After})
+func search(b *state.Board, actor *boardpb.Actor, q *wirepb.SearchQuery, answer *wirepb.ReadResponse) (refused *boardpb.Result) {
+	filter := board.SearchFilter{Pattern: q.Pattern, Text: q.Text, Status: q.Status, Holder: q.Holder,
+		Count: q.Count, OldestFirst: q.OldestFirst, Limit: q.Limit, After: q.After}
+	if q.Failure != "" {
+		if filter.Failure, refused = insight.InGroup(q.Failure); refused != nil {
+			return refused
+		}
+	}
+	found, refused := board.Search(b, filter)
 	if refused != nil {
 		return refused
 	}
@@ -21,6 +28,9 @@ func search(b *state.Board, q *wirepb.SearchQuery, answer *wirepb.ReadResponse) 
 			Summary: m.Entry.GetSummary(), Stalled: m.Stalled}
 		if m.Lease != nil {
 			row.Lease = leaseRow(b, m.LeaseRow)
+		}
+		if q.Previews {
+			addPreviews(b, actor, m, row)
 		}
 		out.Rows = append(out.Rows, row)
 	}

@@ -201,7 +201,15 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 		all = showing(a.Dump.Entries...)
 	case *wirepb.ReadResponse_Results:
 		for _, item := range a.Results.Items {
-			all = append(all, showing(b.EntryByRef(item.ResultRef))...)
+			if !item.ResultWithheld {
+				all = append(all, showing(b.EntryByRef(item.ResultRef))...)
+			}
+		}
+	case *wirepb.ReadResponse_Search:
+		for _, row := range a.Search.Rows {
+			if ref := cmp.Or(row.Result.GetRef(), row.Value.GetRef()); ref != "" {
+				all = append(all, showing(b.EntryByRef(ref))...)
+			}
 		}
 	case *wirepb.ReadResponse_Diff:
 		for _, d := range a.Diff.Items {

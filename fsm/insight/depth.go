@@ -1,0 +1,91 @@
+package insight
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// depth is how many items wait and are held. It starts with the present counts and undoes events one by one.
+// Most events say enough. For the others it looks at the earlier states of the lease.
+type depth struct {
+	b             *state.Board
+	waiting, held int64
+	// posted is for the attempts whose end is undone and whose claim is not. It says whether the claim took an item
+	// out of the queue: a key that serves as a lock was never in it.
+	posted     map[string]bool
+	anyDeleted bool // then the version of a completion may be a tombstone
+}
+
+func newDepth(b *state.Board, now *boardpb.NamespaceCounts) *depth {
+	return &depth{b: b, waiting: int64(waiting(now)), held: int64(now.Held), posted: map[string]bool{},
+		anyDeleted: b.Head().GetCounters().GetDeletes() > 0}
+}
+
+func (d *depth) point(wallMs int64) Point {
+	return Point{WallMs: wallMs, Waiting: uint64(max(0, d.waiting)), Held: uint64(max(0, d.held))}
+}
+
+func (d *depth) undo(ev *boardpb.Event) {
+	switch ev.Kind {
+	case boardpb.Kind_KIND_POST:
+		if _, inAttempt := d.posted[ev.Key]; inAttempt || ev.Generation > 0 {
+			d.posted[ev.Key] = false // its holder wrote the first version
+		} else {
+			d.waiting--
+		}
+	case boardpb.Kind_KIND_REOPEN:
+		if d.isPosted(ev) {
+			d.waiting--
+		}
+	case boardpb.Kind_KIND_PARK:
+		if d.isPosted(ev) {
+			d.waiting++
+		}
+	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM:
+		d.held--
+		if posted, known := d.posted[ev.Key]; posted || !known && d.isPosted(ev) {
+			d.waiting++
+		}
+		delete(d.posted, ev.Key)
+	case boardpb.Kind_KIND_COMPLETE:
+		d.held++
+		d.posted[ev.Key] = ev.Version > 0 && (!d.anyDeleted || d.isPosted(ev))
+	case boardpb.Kind_KIND_RELEASE, boardpb.Kind_KIND_FORCE_RELEASE, boardpb.Kind_KIND_LEASE_EXPIRED, boardpb.Kind_KIND_FAIL:
+		d.held++
+		if d.posted[ev.Key] = d.isPosted(ev); d.posted[ev.Key] {
+			d.waiting--
+		}
+	case boardpb.Kind_KIND_UNPARK:
+		if l := d.before(ev); l == nil || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED { // or a delay ended
+			d.waiting--
+		}
+	case boardpb.Kind_KIND_CANCEL:
+		if ev.Holder != "" {
+			d.held++
+		} else if ev.Generation == 0 || d.before(ev).Status() != parked { // only an item that was claimed can be parked
+			d.waiting++
+		}
+	case boardpb.Kind_KIND_DELETE:
+		d.undoDelete(ev)
+	}
+}
+
+func (d *depth) undoDelete(ev *boardpb.Event) {
+	if ev.Reason != "" { // it was purged, so it had ended
+		return
+	}
+	switch d.before(ev).Status() {
+	case ready, delayed, blocked:
+		d.waiting++
+	case held:
+		d.posted[ev.Key] = true
+	}
+}
+
+// isPosted takes a key of which nothing is left for an item, since purges remove far more items than locks.
+func (d *depth) isPosted(ev *boardpb.Event) bool {
+	l := d.b.At(ev.Rev).Lease(ev.Key)
+	return l == nil || l.Posted
+}
+
+func (d *depth) before(ev *boardpb.Event) *boardpb.Lease { return d.b.At(ev.Rev - 1).Lease(ev.Key) }

@@ -1,0 +1,9 @@
+// Package insight answers the reads that explain a queue to a person: previews of values, failures by reason,
+// the graph around an item, the workers, a time series and the time that is left.
+//
+// Everything here is derived from a published board and changes nothing, so it needs no feature level.
+// Dashboards poll these reads. Each answer is bounded, and each walk uses an index or stops at its time window.
+//
+// The board's own clock stands still while nothing happens. The reads that look at a window of time therefore
+// take the present as an argument, in Unix milliseconds.
+package insight

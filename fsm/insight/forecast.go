@@ -1,0 +1,140 @@
+package insight
+
+import (
+	"fmt"
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	forecastsMax = 32
+	// A rate is that of the last minute. If fewer than enoughEndings items ended in it, it is that of slowWindowMs.
+	recentMs, slowWindowMs = 60_000, 15 * 60_000
+	enoughEndings          = 10
+	delaysRead             = 10_000
+	longestMs              = 100 * 366 * 24 * 3_600_000 // an estimate stops here, so that it fits into a time.Duration
+)
+
+// These say why a Forecast has no time.
+const (
+	UnknownEmpty      = "empty"
+	UnknownPaused     = "paused"
+	UnknownBlocked    = "blocked"
+	UnknownNoProgress = "no_progress"
+)
+
+// Forecast is how long the items of a pattern will still take.
+type Forecast struct {
+	Pattern    string
+	Left       uint64
+	PerSecond  float64
+	TimeLeftMs int64
+	Unknown    string
+	Rule       string // it pauses the items, or its rate decides the time
+	Open       bool
+}
+
+// pace measures how fast the items of a pattern end. A parked item counts, because it has left the queue too.
+type pace struct {
+	selection
+	recent, slow sample
+	settled      bool // older events no longer matter
+}
+
+// sample counts endings from the oldest claim or ending on, so the time before the work began does not count.
+type sample struct {
+	endings uint64
+	fromMs  int64
+}
+
+// Forecasts estimates for each pattern. It walks the recent events once for all of them.
+func Forecasts(b *state.Board, patterns []string, nowMs int64) ([]Forecast, *boardpb.Result) {
+	if len(patterns) > forecastsMax {
+		return nil, badField("patterns", fmt.Sprintf("%d patterns; ask for at most %d at a time", len(patterns), forecastsMax))
+	}
+	paces := make([]pace, len(patterns))
+	for i, pattern := range patterns {
+		var r *boardpb.Result
+		if paces[i].selection, r = selectItems(b, pattern); r != nil {
+			return nil, r
+		}
+	}
+	w, _ := newWindow(b, slowWindowMs, nowMs)
+	w.walk(b, func(ev *boardpb.Event) (more bool) {
+		for i := range paces {
+			if p := &paces[i]; !p.settled {
+				p.count(ev, w.NowMs)
+				more = true
+			}
+		}
+		return more
+	})
+	out := make([]Forecast, len(paces))
+	for i := range paces {
+		out[i] = paces[i].forecast(w.NowMs)
+	}
+	return out, nil
+}
+
+// count takes the events newest first.
+func (p *pace) count(ev *boardpb.Event, nowMs int64) {
+	isRecent, enough := ev.WallMs > nowMs-recentMs, p.recent.endings >= enoughEndings
+	var endings uint64
+	switch ev.Kind {
+	case boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK:
+		endings = 1
+	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM:
+	case boardpb.Kind_KIND_QUEUE_SET: // the rate before a pause or another limit says little
+		rule, _ := state.ParsePattern(ev.Key)
+		p.settled = enough && rule.Overlaps(p.pattern)
+		return
+	default:
+		return
+	}
+	if p.settled = enough && !isRecent; p.settled || !p.pattern.Match(ev.Key) {
+		return
+	}
+	if p.slow = (sample{p.slow.endings + endings, ev.WallMs}); isRecent {
+		p.recent = p.slow
+	}
+}
+
+func (p *pace) forecast(nowMs int64) Forecast {
+	counts := countItems(p.b, p.pattern)
+	f := Forecast{Pattern: p.pattern.String(), Left: waiting(counts) + counts.Held, Open: p.b.OpenRule(p.pattern) != "",
+		PerSecond: perSecond(p.slow.endings, nowMs-p.slow.fromMs)}
+	nowT := p.b.T() + nowMs - p.b.Wall()
+	bound := p.ruleBound(counts, nowT)
+	switch idle := p.recent.endings == 0 && counts.Held == 0; {
+	case f.Left == 0:
+		f.Unknown = UnknownEmpty
+	case bound.paused:
+		f.Unknown, f.Rule = UnknownPaused, bound.rule
+	case f.Left == counts.Blocked:
+		f.Unknown = UnknownBlocked
+	case (idle || p.slow.endings == 0) && !bound.usedUp:
+		f.Unknown = UnknownNoProgress
+	default:
+		ms := max(1, float64(p.longestDelay(nowT)))
+		if f.PerSecond > 0 {
+			ms = max(ms, 1000*float64(f.Left)/f.PerSecond)
+		}
+		if bound.ms > ms {
+			ms, f.Rule = bound.ms, bound.rule
+		}
+		f.TimeLeftMs = int64(min(math.Ceil(ms), longestMs))
+	}
+	return f
+}
+
+// longestDelay is a lower bound if there are many delayed items.
+func (s selection) longestDelay(nowT int64) (ms int64) {
+	read, each := 0, s.matching(func(l *boardpb.Lease) { ms = max(ms, l.FreeTMs-nowT) })
+	s.b.ItemsWithStatus(delayed, s.prefix, func(key string, l *boardpb.Lease) bool {
+		read++
+		return each(key, l) && read < delaysRead
+	})
+	return ms
+}

@@ -1,0 +1,174 @@
+package insight
+
+import (
+	"slices"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	depthDefault, depthMax = 2, 8
+	nodesDefault, nodesMax = 25, 200 // in each direction
+	edgesPerNode           = 4       // on average
+	patternsShown          = 16      // each may cost a walk over its items
+	dependentsRead         = 20_000
+)
+
+// Graph is an item with its prerequisites and its unfinished dependents.
+type Graph struct {
+	Nodes []*Node // the item comes first
+	Edges []Edge
+}
+
+// Node is an item, or a pattern that an item comes after.
+type Node struct {
+	Key                               string
+	Level                             int                      // prerequisites are below 0
+	Status                            boardpb.ItemStatus       // unspecified for a pattern, and for an item that was removed
+	Counts                            *boardpb.NamespaceCounts // of a pattern
+	MorePrerequisites, MoreDependents uint64                   // direct ones that have no edge
+
+	lease *boardpb.Lease
+}
+
+// Edge says that To waits for From: until it is done, or with After until it has ended in any way.
+type Edge struct {
+	From, To string
+	After    bool
+}
+
+// graphWalk builds a Graph breadth first, in one direction and then in the other.
+type graphWalk struct {
+	Graph
+	b                    *state.Board
+	visible              func(key string) bool
+	byKey                map[string]*Node
+	drawn                map[Edge]bool
+	depth                int
+	nodesLeft, edgesLeft int // in the present direction
+	patterns, read       int
+}
+
+// GraphOf walks from an item in both directions. It neither shows nor passes a key or pattern that is not visible.
+func GraphOf(b *state.Board, key string, depth, limit uint32, visible func(key string) bool) (Graph, *boardpb.Result) {
+	if why := state.CheckKey(key); why != "" {
+		return Graph{}, badField("key", why)
+	}
+	if _, r := board.ItemPattern(b, key); r != nil {
+		return Graph{}, r
+	}
+	l := b.Lease(key)
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
+		return Graph{}, board.Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: key, Field: board.FieldItem})
+	}
+	root := &Node{Key: key, Status: l.Status(), lease: l}
+	g := &graphWalk{Graph: Graph{Nodes: []*Node{root}}, b: b, visible: visible, byKey: map[string]*Node{key: root}, drawn: map[Edge]bool{},
+		depth: bounded(depth, depthDefault, depthMax)}
+	for _, expand := range []func(*Node){g.addPrerequisites, g.addDependents} {
+		g.nodesLeft = bounded(limit, nodesDefault, nodesMax)
+		g.edgesLeft = edgesPerNode * g.nodesLeft
+		next := len(g.Nodes)
+		for expand(root); next < len(g.Nodes); next++ {
+			expand(g.Nodes[next])
+		}
+	}
+	return g.Graph, nil
+}
+
+func (g *graphWalk) hasRoomAt(level int) bool {
+	return g.nodesLeft > 0 && g.edgesLeft > 0 && max(level, -level) <= g.depth
+}
+
+// link draws an edge to a neighbour, which it adds unless the graph has it. It tells whether the edge is shown.
+func (g *graphWalk) link(e Edge, neighbour *Node) bool {
+	known := g.byKey[neighbour.Key]
+	switch {
+	case g.drawn[e]:
+		return true
+	case known == nil && g.hasRoomAt(neighbour.Level) && g.visible(neighbour.Key):
+		g.Nodes, g.byKey[neighbour.Key] = append(g.Nodes, neighbour), neighbour
+		g.nodesLeft--
+	case known == nil, g.edgesLeft == 0, known.Status != neighbour.Status: // a removed item is not the one that has its key now
+		return false
+	}
+	g.Edges, g.drawn[e] = append(g.Edges, e), true
+	g.edgesLeft--
+	return true
+}
+
+// addPrerequisites takes the unfinished ones first, because among a thousand those explain why an item waits.
+func (g *graphWalk) addPrerequisites(n *Node) {
+	type prerequisite struct {
+		edge Edge
+		node *Node
+	}
+	var unfinished, finished []prerequisite
+	for i, entry := range slices.Concat(n.lease.GetNeeds(), n.lease.GetAfter()) {
+		if g.edgesLeft == 0 || g.byKey[entry] == nil && !g.hasRoomAt(n.Level-1) {
+			n.MorePrerequisites++
+			continue
+		}
+		p := prerequisite{Edge{From: entry, To: n.Key, After: i >= len(n.lease.Needs)}, &Node{Key: entry, Level: n.Level - 1}}
+		if pattern, _ := state.ParsePattern(entry); !pattern.Literal() {
+			g.addPattern(n, pattern)
+			continue
+		}
+		if l := g.b.Lease(entry); p.edge.After && l.GetPosted() || state.IsPrerequisite(l, n.lease) {
+			p.node.Status, p.node.lease = l.Status(), l
+		}
+		if p.node.lease == nil || p.node.Status == done {
+			finished = append(finished, p)
+		} else {
+			unfinished = append(unfinished, p)
+		}
+	}
+	for _, p := range append(unfinished, finished...) {
+		if !g.link(p.edge, p.node) {
+			n.MorePrerequisites++
+		}
+	}
+}
+
+// addPattern leaves the item itself out of the counts, since it does not wait for itself.
+func (g *graphWalk) addPattern(n *Node, p state.Pattern) {
+	entry := p.String()
+	if g.byKey[entry] == nil && g.patterns == patternsShown || !g.link(Edge{From: entry, To: n.Key, After: true}, &Node{Key: entry, Level: n.Level - 1}) {
+		n.MorePrerequisites++
+		return
+	}
+	node := g.byKey[entry]
+	if node.Counts == nil {
+		node.Counts = countItems(g.b, p)
+		g.patterns++
+	}
+	if p.Match(n.Key) {
+		unassigned := state.CloneLease(n.lease)
+		unassigned.Assignee = ""
+		state.CountItem(node.Counts, unassigned, -1)
+	}
+}
+
+// addDependents knows the number of items that need this one. Those that come after it have to be counted.
+func (g *graphWalk) addDependents(n *Node) {
+	link := func(l *boardpb.Lease, after bool) bool {
+		g.read++
+		return g.link(Edge{From: n.Key, To: l.Key, After: after}, &Node{Key: l.Key, Level: n.Level + 1, Status: l.Status(), lease: l})
+	}
+	n.MoreDependents = uint64(n.lease.Dependents)
+	needers := 0
+	g.b.Dependents(n.lease, func(l *boardpb.Lease) bool {
+		if link(l, false) {
+			n.MoreDependents--
+		}
+		needers++
+		return g.read < dependentsRead && (g.hasRoomAt(n.Level+1) || needers < edgesPerNode) // the graph may have the next few
+	})
+	g.b.Followers(n.lease, func(l *boardpb.Lease) bool {
+		if !link(l, true) {
+			n.MoreDependents++
+		}
+		return g.read < dependentsRead
+	})
+}

@@ -1,0 +1,57 @@
+package insight
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+)
+
+const previewBytes = 240
+
+// Preview is a part of a text that fits into a row of a list.
+type Preview struct {
+	Text      string
+	Bytes     uint64 // of the whole
+	Truncated bool
+}
+
+// constant: an escaped backslash, or a run of escaped characters outside ASCII.
+var jsonEscape = regexp.MustCompile(`\\\\|(?:\\u(?:00[a-fA-F][[:xdigit:]]|0[1-9a-fA-F][[:xdigit:]]{2}|[1-9a-fA-F][[:xdigit:]]{3}))+`)
+
+// ValuePreview is the start of a value's JSON. It decodes letters, since many encoders write é as \u00e9.
+func ValuePreview(value []byte) Preview {
+	const escapedBytes = 6 * previewBytes // this much of the value always fills a preview
+	text := string(value[:min(len(value), escapedBytes)])
+	if strings.Contains(text, `\u`) {
+		text = jsonEscape.ReplaceAllStringFunc(text, decodeEscapes)
+	}
+	return Preview{Text: strings.ToValidUTF8(text[:min(len(text), previewBytes)], ""), Bytes: uint64(len(value)),
+		Truncated: len(text) > previewBytes || len(value) > escapedBytes}
+}
+
+func decodeEscapes(run string) (text string) {
+	if run == `\\` || json.Unmarshal([]byte(`"`+run+`"`), &text) != nil {
+		return run
+	}
+	return text
+}
+
+// ErrorPreview is the end of an item's last error, because a traceback has its message there. Its Text is empty
+// if there is no error.
+func ErrorPreview(l *boardpb.Lease) Preview {
+	if f, failed := lastFailure(l); failed {
+		return endOf(f.reason)
+	}
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD { // FailureOf would tell of the time before a retry
+		return Preview{}
+	}
+	return endOf(board.FailureOf(l))
+}
+
+func endOf(text string) Preview {
+	return Preview{Text: strings.ToValidUTF8(text[max(0, len(text)-previewBytes):], ""), Bytes: uint64(len(text)),
+		Truncated: len(text) > previewBytes}
+}

@@ -1,0 +1,185 @@
+package insight
+
+import (
+	"slices"
+	"strings"
+)
+
+// A template is the line of a reason that says what went wrong, with a marker for each part that varies between items.
+type template []byte
+
+// The markers are control characters, which fill removes from the reason itself.
+const (
+	numberMarker = iota + 1
+	idMarker
+	keyMarker
+)
+
+// commandLead begins the reasons of raftboard work. The end of the command's standard error follows it.
+const commandLead = "the command ended with "
+
+// fill replaces the template by that of an item's reason.
+func (t *template) fill(reason, key string) {
+	*t = (*t)[:0]
+	if lead, rest, found := strings.Cut(reason, ": "); found && strings.HasPrefix(lead, commandLead) {
+		t.addLine(lead, key)
+		*t, reason = append(*t, ": "...), strings.ReplaceAll(rest, " | ", "\n")
+	}
+	t.addLine(messageLine(reason), key)
+}
+
+// id is the same for templates that differ only in the kinds of their markers: a random id may consist of digits alone.
+func (t template) id() uint64 {
+	const offset, prime = 14695981039346656037, 1099511628211 // FNV-1a
+	sum := uint64(offset)
+	for _, c := range t {
+		sum = (sum ^ uint64(max(c, keyMarker))) * prime
+	}
+	return sum
+}
+
+func (t template) String() string {
+	return strings.NewReplacer(string(rune(numberMarker)), "<n>", string(rune(idMarker)), "<id>", string(rune(keyMarker)), "<key>").Replace(string(t))
+}
+
+// messageLine picks the last line that names an error, as the message of a traceback does in most languages.
+// Without one it picks the last line that is not indented, or else the last line.
+func messageLine(reason string) string {
+	var last, unindented, named string
+	for line := range strings.Lines(reason) {
+		text := strings.TrimSpace(line)
+		if strings.Trim(text, "{}[](),;") == "" {
+			continue
+		}
+		last = text
+		if line[0] != ' ' && line[0] != '\t' {
+			unindented = text
+		}
+		if first, _, _ := strings.Cut(text, " "); first == "panic:" || namesError(strings.TrimSuffix(first, ":")) {
+			named = text
+		}
+	}
+	for _, line := range []string{named, unindented} {
+		if line != "" {
+			return line
+		}
+	}
+	return last
+}
+
+func namesError(word string) bool {
+	return strings.HasSuffix(word, "Error") || strings.HasSuffix(word, "Exception")
+}
+
+func (t *template) addLine(line, key string) {
+	name := key[strings.LastIndexByte(key, '/')+1:]
+	for before := ""; line != ""; {
+		n := wordLength(line)
+		switch {
+		case n == 0:
+			n = 1
+			*t = append(*t, max(line[0], ' '))
+		case beginsWithKey(line, key):
+			n, before = len(key), ""
+			*t = append(*t, keyMarker)
+		case beginsWithKey(line, name):
+			n, before = len(name), ""
+			*t = append(*t, keyMarker)
+		default:
+			t.addWord(line[:n], before, line[n:])
+			before = line[:n]
+		}
+		line = line[n:]
+	}
+}
+
+// beginsWithKey passes over very short names and numbers, which may stand in a reason by chance.
+func beginsWithKey(line, key string) bool {
+	rest, found := strings.CutPrefix(line, key)
+	return found && len(key) >= 3 && wordLength(rest) == 0 && !consistsOf(key, isDigit)
+}
+
+// wordLength measures the word at the start of a text. A number with points, such as 10.0.0.7, is one word.
+func wordLength(text string) (n int) {
+	for n < len(text) {
+		c, inside := text[n], n > 0 && n+1 < len(text)
+		joins := inside && (c == '-' && isAlphanumeric(text[n+1]) || c == '.' && isDigit(text[n-1]) && isDigit(text[n+1]))
+		if !isAlphanumeric(c) && c != '_' && !joins {
+			break
+		}
+		n++
+	}
+	return n
+}
+
+func (t *template) addWord(word, before, after string) {
+	switch {
+	case namesError(word), isStatus(word, before, after):
+		*t = append(*t, word...)
+	case isID(word):
+		*t = append(*t, idMarker)
+	case isDigit(word[0]): // with its unit, as in 1m30s
+		*t = append(*t, numberMarker)
+	default:
+		for i := range len(word) {
+			if !isDigit(word[i]) {
+				*t = append(*t, word[i])
+			} else if !isDigit(word[i-1]) {
+				*t = append(*t, numberMarker)
+			}
+		}
+	}
+}
+
+// isStatus tells an exit code or an HTTP status by the words around it. Those tell failures apart.
+func isStatus(word, before, after string) bool {
+	if len(word) > 3 || !consistsOf(word, isDigit) {
+		return false
+	}
+	follows := func(words ...string) bool {
+		return slices.ContainsFunc(words, func(w string) bool { return len(before) >= len(w) && strings.EqualFold(before[len(before)-len(w):], w) })
+	}
+	if follows("status", "code", "exit", "exited", "signal", "errno") || before == "with" && (after == "" || after[0] != ' ') {
+		return true
+	}
+	if len(word) < 3 || word[0] < '3' || word[0] > '5' {
+		return false
+	}
+	next, spaced := strings.CutPrefix(after, " ")
+	beforeWord := spaced && next != "" && isAlphanumeric(next[0])
+	return follows("http", "1.1", "error", "exception", "response") ||
+		beforeWord && 'A' <= next[0] && next[0] <= 'Z' || // 429 Too Many Requests
+		(!beforeWord || strings.HasPrefix(next, "from ") || strings.HasPrefix(next, "for ")) && // not 512 bytes
+			(before == "" || follows("returned", "answered", "responded", "said", "received", "got", "with"))
+}
+
+// isID tells hashes, addresses, UUIDs and random tokens such as req_8fKq2LmZx0Pw.
+func isID(word string) bool {
+	if len(word) < 6 {
+		return false
+	}
+	hasDigit := func(text string) bool { return strings.ContainsAny(text, "0123456789") }
+	if hex := strings.TrimPrefix(word, "0x"); consistsOf(hex, isHexOrDash) {
+		return len(hex) >= 8 && !hasDigit(hex) || hasDigit(hex) && !consistsOf(word, isDigit)
+	}
+	tail := word[strings.LastIndexAny(word, "_-")+1:]
+	if len(tail) == len(word) {
+		return len(tail) >= 12 && hasDigit(tail)
+	}
+	return len(tail) >= 20 || len(tail) >= 6 && hasDigit(tail)
+}
+
+func consistsOf(text string, is func(byte) bool) bool {
+	for i := range len(text) {
+		if !is(text[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+func isDigit(c byte) bool     { return '0' <= c && c <= '9' }
+func isHexOrDash(c byte) bool { return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'f' || c == '-' }
+
+// isAlphanumeric takes only ASCII, so that a number ends before the letters of a script that has no spaces.
+func isAlphanumeric(c byte) bool { return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'z' }

@@ -1,0 +1,62 @@
+package insight
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// ruleBound is what the rules of a queue say about its time, however fast the workers are.
+type ruleBound struct {
+	rule   string
+	paused bool
+	ms     float64 // until the rate of rule allows the last grant
+	usedUp bool    // a rate allows no grant now, which explains idle workers
+}
+
+// ruleBound takes the counts of the selection and the board time.
+func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound ruleBound) {
+	for _, r := range s.b.RuleStates() {
+		if !r.Paused && r.Rate == nil || !r.Matcher.Overlaps(s.pattern) {
+			continue
+		}
+		grants := waiting(s.countUnder(r.Matcher, counts))
+		switch {
+		case r.Paused && (grants > 0 || r.Matcher.Covers(s.pattern)):
+			return ruleBound{rule: r.Pattern, paused: true}
+		case r.Rate == nil || grants == 0:
+			continue
+		}
+		bound.usedUp = bound.usedUp || timeOfGrant(r.QueueRule, 1, nowT) > 0
+		if ms := timeOfGrant(r.QueueRule, grants, nowT); ms > bound.ms {
+			bound.rule, bound.ms = r.Pattern, ms
+		}
+	}
+	return bound
+}
+
+// countUnder counts the selected items that a rule governs. all is the counts of the selection.
+func (s selection) countUnder(rule state.Pattern, all *boardpb.NamespaceCounts) *boardpb.NamespaceCounts {
+	switch {
+	case rule.Covers(s.pattern):
+		return all
+	case s.pattern.Covers(rule):
+		return countItems(s.b, rule)
+	}
+	return s.b.CountStatuses(max(s.prefix, rule.Prefix()), func(key string) bool { return rule.Match(key) && s.pattern.Match(key) })
+}
+
+// timeOfGrant is how long a rate keeps back the n-th grant from now. The window has Rate.Count places. The free ones
+// come first, then those of earlier grants as they slide out, and each place can be used again after Rate.PerMs.
+func timeOfGrant(r *boardpb.QueueRule, n uint64, nowT int64) float64 {
+	places := uint64(r.Rate.Count)
+	rounds, place := (n-1)/places, (n-1)%places
+	var freeInMs int64
+	newer := uint64(0) // the newest grants hold the last places
+	for i := len(r.Grants) - 1; i >= 0; i-- {
+		if newer += uint64(r.Grants[i].Count); place+newer >= places {
+			freeInMs = max(0, r.Grants[i].TMs+r.Rate.PerMs-nowT)
+			break
+		}
+	}
+	return float64(freeInMs) + float64(rounds)*float64(r.Rate.PerMs)
+}

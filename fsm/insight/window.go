@@ -1,0 +1,61 @@
+package insight
+
+import (
+	"cmp"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	windowDefaultMs, windowMinMs, windowMaxMs = 10 * 60_000, 1000, 7 * 24 * 3_600_000
+	// eventsWalked bounds the time of a read on a board that is set to keep millions of events.
+	eventsWalked = 500_000
+)
+
+// Window is the time that an answer covers, in Unix milliseconds. It begins just after FromMs.
+type Window struct {
+	FromMs, NowMs int64
+	Truncated     bool // it is shorter than was asked for, because older events are gone
+}
+
+func newWindow(b *state.Board, lengthMs, nowMs int64) (Window, *boardpb.Result) {
+	lengthMs = cmp.Or(lengthMs, windowDefaultMs)
+	if lengthMs < windowMinMs || lengthMs > windowMaxMs {
+		return Window{}, badField("window_ms", fmt.Sprintf("%d ms; give %d to %d", lengthMs, windowMinMs, windowMaxMs))
+	}
+	nowMs = max(nowMs, b.Wall()) // the leader's clock may be ahead of this node's
+	return Window{FromMs: nowMs - lengthMs, NowMs: nowMs}, nil
+}
+
+// walk calls each for the changes within the window, newest first, and shortens the window to what the board still has.
+// It passes over phases, whose locks have the same kinds of events as items. each must not keep the event.
+func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
+	oldestRev, oldestMs, walked := b.OldestRev(), w.NowMs+1, 0
+	w.Truncated = oldestRev > 1
+	b.PeekChangesBack(func(ev *boardpb.Event) bool {
+		switch walked++; {
+		case ev.WallMs <= w.FromMs:
+			w.Truncated = false
+			return false
+		case ev.Rev < oldestRev, walked > eventsWalked:
+			w.Truncated = true
+			return false
+		}
+		oldestMs = min(oldestMs, ev.WallMs)
+		if ev.Kind == boardpb.Kind_KIND_BOARD_RESTORE || ev.Kind == boardpb.Kind_KIND_BOARD_FORK { // items came without events
+			w.Truncated = true
+			return false
+		}
+		return ev.Surface == boardpb.Surface_SURFACE_PHASE || each(ev)
+	})
+	if w.Truncated {
+		w.FromMs = oldestMs - 1
+	}
+}
+
+// perSecond takes a span for a second at least, so that the first event gives no absurd rate.
+func perSecond(count uint64, spanMs int64) float64 {
+	return 1000 * float64(count) / float64(max(spanMs, 1000))
+}

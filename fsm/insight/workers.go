@@ -1,0 +1,142 @@
+package insight
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const workersDefault, workersMax = 100, 1000
+
+// Workers is who works on the items of a pattern.
+type Workers struct {
+	Window
+	Rows  []*Worker // by name
+	Total uint64
+}
+
+// Worker is one name. Done and Failed count within the window.
+type Worker struct {
+	Name                        string
+	Held, Waiting, Done, Failed uint64
+	PerSecond                   float64
+	LastSeenWallMs              int64 // 0: the board only ended its leases within the window
+	LastError                   *WorkerError
+
+	firstWallMs int64 // of its oldest event
+}
+
+// WorkerError is a failed attempt. The Preview is empty if the item is gone or no longer remembers the attempt.
+type WorkerError struct {
+	Key    string
+	WallMs int64
+	Preview
+
+	generation uint64
+}
+
+type workersByName map[string]*Worker
+
+func (all workersByName) get(name string) *Worker {
+	if all[name] == nil {
+		all[name] = &Worker{Name: name}
+	}
+	return all[name]
+}
+
+// WorkersOf lists the names that hold items of a pattern, wait for some, or worked on some within a window.
+func WorkersOf(b *state.Board, pattern string, windowMs int64, limit uint32, nowMs int64) (Workers, *boardpb.Result) {
+	items, r := selectItems(b, pattern)
+	if r != nil {
+		return Workers{}, r
+	}
+	window, r := newWindow(b, windowMs, nowMs)
+	if r != nil {
+		return Workers{}, r
+	}
+	all := workersByName{}
+	b.ItemsWithStatus(held, items.prefix, items.matching(func(l *boardpb.Lease) {
+		w := all.get(l.Owner)
+		w.Held++
+		w.seenInLoop(b, l.Loop)
+	}))
+	b.Waits(func(wait *boardpb.Wait) bool {
+		if items.isAwaitedBy(wait) {
+			w := all.get(cmp.Or(wait.ActingFor, wait.Principal))
+			w.Waiting++
+			w.seenInLoop(b, wait.Loop)
+		}
+		return true
+	})
+	window.walk(b, func(ev *boardpb.Event) bool {
+		if ev.Surface == boardpb.Surface_SURFACE_LEASE && items.pattern.Match(ev.Key) {
+			all.count(ev)
+		}
+		return true
+	})
+	rows := slices.SortedFunc(maps.Values(all), func(a, b *Worker) int {
+		return cmp.Or(cmp.Compare(b.LastSeenWallMs, a.LastSeenWallMs), strings.Compare(a.Name, b.Name))
+	})
+	rows = rows[:min(len(rows), bounded(limit, workersDefault, workersMax))]
+	slices.SortFunc(rows, func(a, b *Worker) int { return strings.Compare(a.Name, b.Name) })
+	for _, w := range rows {
+		w.PerSecond = perSecond(w.Done, window.NowMs-w.firstWallMs)
+		if w.LastError != nil {
+			w.LastError.findReason(b)
+		}
+	}
+	return Workers{Window: window, Rows: rows, Total: uint64(len(all))}, nil
+}
+
+func (s selection) isAwaitedBy(w *boardpb.Wait) bool {
+	if w.Next != nil {
+		p, _ := state.ParsePattern(w.Next.Pattern) // the claim was checked
+		return p.Overlaps(s.pattern)
+	}
+	return w.Claim != nil && slices.ContainsFunc(state.ClaimedKeys(w.Claim), s.pattern.Match)
+}
+
+// seenInLoop notes the last command or keepalive of a loop. Those leave no event.
+func (w *Worker) seenInLoop(b *state.Board, id string) {
+	if l := b.Loop(id); l != nil {
+		w.LastSeenWallMs = max(w.LastSeenWallMs, b.Wall()-(b.T()-max(l.LastTMs, l.RenewedTMs)))
+	}
+}
+
+// count takes the events newest first.
+func (all workersByName) count(ev *boardpb.Event) {
+	var w *Worker
+	switch ev.Kind {
+	case boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM:
+		w = all.get(ev.Author)
+	case boardpb.Kind_KIND_RELEASE:
+		w = all.get(ev.Holder)
+	case boardpb.Kind_KIND_COMPLETE:
+		w = all.get(ev.Holder)
+		w.Done++
+	case boardpb.Kind_KIND_FAIL, boardpb.Kind_KIND_LEASE_EXPIRED:
+		w = all.get(ev.Holder)
+		if w.Failed++; w.LastError == nil {
+			w.LastError = &WorkerError{Key: ev.Key, WallMs: ev.WallMs, generation: ev.Generation}
+		}
+	default:
+		return
+	}
+	w.firstWallMs = ev.WallMs
+	if ev.Author == w.Name {
+		w.LastSeenWallMs = max(w.LastSeenWallMs, ev.WallMs)
+	}
+}
+
+// findReason reads it from the item, because events carry no text of a worker.
+func (e *WorkerError) findReason(b *state.Board) {
+	for _, attempt := range b.Lease(e.Key).GetPrevious() {
+		if attempt.Generation == e.generation && attempt.EndedWallMs == e.WallMs {
+			e.Preview = endOf(reasonOf(attempt))
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package query
+
+import (
+	"strconv"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+func addPreviews(b *state.Board, actor *boardpb.Actor, m board.Match, row *wirepb.SearchRow) {
+	if m.Lease == nil {
+		row.Value = valuePreview(m.Entry, false)
+		return
+	}
+	item := m.Values(b)
+	row.Input, row.Result = valuePreview(item.Input, item.InputGone), valuePreview(item.Result, item.ResultGone)
+	if item.Result != nil && item.Result.Key != m.Key && mayReadKey(b, actor, item.Result.Key) != nil {
+		row.Result = &wirepb.Preview{Withheld: true}
+	}
+	if p := insight.ErrorPreview(m.Lease); p.Text != "" {
+		row.Error = preview(p)
+	}
+}
+
+func valuePreview(e *boardpb.Entry, gone bool) *wirepb.Preview {
+	switch {
+	case gone:
+		return &wirepb.Preview{Gone: true}
+	case e == nil:
+		return nil
+	}
+	out := preview(insight.ValuePreview(e.Value))
+	out.Ref = e.Key + "@" + strconv.FormatUint(e.Version, 10)
+	return out
+}
+
+func preview(p insight.Preview) *wirepb.Preview {
+	return &wirepb.Preview{Text: p.Text, Bytes: p.Bytes, Truncated: p.Truncated}
+}
