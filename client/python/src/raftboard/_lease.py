@@ -101,7 +101,7 @@ class ItemGrant(Grant):
 
     @property
     def time_left(self) -> float | None:
-        """The seconds until the time limit, or None without one. It stays above 0, so it can serve as a timeout."""
+        """The seconds until the time limit, or None if none is known. It stays above 0, to serve as a timeout."""
         return self._held.time_left()
 
     @property
