@@ -32,7 +32,7 @@ func newWindow(b *state.Board, lengthMs, nowMs int64) (Window, *boardpb.Result) 
 // walk calls each for the changes within the window, newest first, and shortens the window to what the board still has.
 // It passes over phases, whose locks have the same kinds of events as items. each must not keep the event.
 func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
-	oldestRev, oldestMs, walked := b.OldestRev(), w.NowMs+1, 0
+	oldestRev, oldestMs, walked := b.OldestRev(), w.NowMs, 0
 	w.Truncated = oldestRev > 1
 	b.PeekChangesBack(func(ev *boardpb.Event) bool {
 		switch walked++; {
