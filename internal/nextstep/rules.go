@@ -249,7 +249,7 @@ var rules = []rule{
 		shell: "files are below /shared_memory; of other things the kind is named: 'kv:facts/*', lease:claims/a, phase:ID, desk:NAME"},
 	{after: "bad_key", when: both(verb("claim", "run"), namesPattern), step: "correct_input", shell: "to take any one item of a pattern, give it to --next"},
 	{after: "bad_key", when: both(verb("unpark"), namesPattern), step: "correct_input",
-		shell: "unpark takes one key; for the items of a pattern: {claims PATTERN --parked -o name} | xargs -I KEY {unpark KEY}"},
+		shell: "unpark takes one key; for the items of a pattern: {retry PATTERN}"},
 	{after: "bad_key bad_path", step: "correct_input", tool: "Use parts of A-Z a-z 0-9 . _ - joined by / (for a file, up to 8 after /shared_memory/), and " + again},
 	{after: "too_large", when: func(r refusal) bool { return r.Outcome == boardpb.Outcome_OUTCOME_OK }, step: "check_outcome",
 		tool: "It was done, and only the answer is too large. To check, " + look},
