@@ -190,7 +190,8 @@ func (l *backlog) refuseCycle(cycle []int, names []string) error {
 		keys = slices.Replace(keys, shown/2, shown/2+hidden, fmt.Sprintf("(%d more)", hidden))
 	}
 	return &ItemError{Index: cycle[0], Err: &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "cycle",
-		Message: fmt.Sprintf("the %s form a cycle: %s -> %s", edges, strings.Join(keys, " -> "), keys[0]), Hint: "remove one of these " + edges}}}
+		Message: fmt.Sprintf("the %s form a cycle: %s -> %s", edges, strings.Join(keys, " -> "), keys[0]),
+		Hint:    "remove one of these " + edges}}}
 }
 
 // id leaves out priorities and delays, so that a second run with other ones still resumes the first.

@@ -226,7 +226,7 @@ func TestAModelIsToldWhyItCannotWorkOnAnItem(t *testing.T) {
 		if err != nil || !strings.Contains(seen.Text, "was cancelled, so do no more work on it") {
 			t.Errorf("a write under the cancelled lease: %+v, %v", seen, err)
 		}
-		for key, advice := range map[string]string{"jobs/cancelled": "do no more work", "jobs/paused": "until somebody resumes it", "jobs/assigned": "Leave it to"} {
+		for key, advice := range map[string]string{"jobs/cancelled": "do no more work", "jobs/paused": "ends the pause", "jobs/assigned": "Leave it to"} {
 			_, res, err := loop.Claim(t.Context(), key, client.ClaimOptions{})
 			if text := b.ToolRefusal(t.Context(), "take", res).Text; err != nil || !strings.Contains(text, advice) || strings.Contains(text, "bb_claim") {
 				t.Errorf("%s: %s, %v", key, text, err)

@@ -111,7 +111,7 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		item := list.items[i]
 		unsent = append(unsent, item)
 		if belowLevel3 && (len(item.After) > 0 || item.Assignee != "") {
-			return refuseItem(i, boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes and raise the cluster's feature level, or post the item without them",
+			return refuseItem(i, boardpb.Code_CODE_NOT_ACTIVE, "upgrade the nodes, or post the item without them",
 				"%s has an assignee or after entries, which need feature level 3", item.Key)
 		}
 		for n, need := range list.prerequisites(i) {

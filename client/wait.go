@@ -139,21 +139,18 @@ func waiting(cmd *boardpb.Command, wait time.Duration) *boardpb.Command {
 	return cmd
 }
 
-// fieldFinished marks the timeout of a claim whose queue was open, and is now finished and empty.
-const fieldFinished = "finished"
-
 // passes tells that what is in the way of a claim may go by itself, so that waiting helps.
 func passes(res *boardpb.Result) bool {
 	switch res.GetOutcome() {
 	case boardpb.Outcome_OUTCOME_HELD:
 		return true
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
-		return res.Field != fieldFinished
+		return res.Field != boardpb.FieldFinished
 	case boardpb.Outcome_OUTCOME_NOT_READY:
 		switch res.Field {
-		case "blocked", "paused", "running_limit", "rate_limit":
+		case "blocked", boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit:
 			return true
-		case "cancelled", "assigned":
+		case boardpb.FieldCancelled, boardpb.FieldAssigned:
 			return false
 		}
 		return res.RetryAfterMs > 0 // delayed, not parked

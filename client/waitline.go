@@ -154,7 +154,7 @@ func (l *Loop) markFinished(ctx context.Context, cmd *boardpb.Command, res *boar
 	if err != nil || MoreToCome(queue) { // after an error, the next poll asks again
 		return false
 	}
-	res.Field, res.Hint, res.HintWording = fieldFinished, "", nil
+	res.Field, res.Hint, res.HintWording = boardpb.FieldFinished, "", nil
 	res.Message = "the queue " + pattern + " is finished, and its last item has ended"
 	return true
 }

@@ -88,6 +88,18 @@ func (c *waitingCase) run(steps []string) {
 			res, err = held[args[0]].Park(ctx, "it is broken")
 		case "delete/1":
 			res, err = other.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0]}}})
+		case "post-for/2":
+			res, err = other.Enqueue(ctx, &boardpb.Enqueue{Items: []*boardpb.Item{{Key: args[0], Value: []byte("1"), Assignee: args[1]}}})
+		case "withdraw/1":
+			_, err = c.board.Cancel(ctx, client.Selection{Pattern: args[0]}, client.CancelOptions{})
+
+		// It changes the rule of PATTERN.
+		case "pause/1", "resume/1":
+			res, err = other.SetQueue(ctx, &boardpb.QueueSet{Pattern: args[0], Paused: new(verb == "pause")})
+		case "open/1", "finish/1":
+			res, err = other.SetQueue(ctx, &boardpb.QueueSet{Pattern: args[0], Open: new(verb == "open")})
+		case "limit-to-one/1":
+			res, err = other.SetQueue(ctx, &boardpb.QueueSet{Pattern: args[0], MaxRunning: new(uint32(1))})
 
 		// The caller begins a claim (KIND TARGET SECONDS), gives it up, dies, or gets its answer.
 		case "claim/3":

@@ -90,16 +90,12 @@ func (c Call) advice(r *boardpb.Result) string {
 // withoutClaimTools explains a refusal about an item to a model whose host makes the claims.
 func withoutClaimTools(r *boardpb.Result) string {
 	switch field, ended := r.GetField(), r.GetYourLease().GetCause(); {
-	case field == "cancelled", ended == boardpb.EndedBy_ENDED_BY_CANCELLED, r.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
+	case field == boardpb.FieldCancelled, ended == boardpb.EndedBy_ENDED_BY_CANCELLED, r.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		return "The item was cancelled, so do no more work on it"
 	case ended == boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		return "Your attempt ran out of time, so do no more work on it"
-	case field == "assigned":
+	case field == boardpb.FieldAssigned:
 		return "Leave it to the name that it is assigned to"
-	case field == "paused":
-		return "The queue is paused, so nothing in it can start until somebody resumes it"
-	case field == "running_limit", field == "rate_limit":
-		return "The queue is at its limit, so your host must wait for its turn"
 	}
 	return "Only its holder writes it, with the generation that the host got with the claim"
 }

@@ -64,6 +64,14 @@ def test_a_waiting_claim(name, bob, node, options, start_script):
                     assert held[key].fail("it is broken", park=True)
                 case ["delete", key]:
                     assert bob.delete(key)
+                case ["post-for", key, assignee]:
+                    assert bob.post(key, 1, assignee=assignee)
+                case ["withdraw", key]:
+                    assert bob.cancel(key).changed == 1
+                case ["pause" | "resume" | "open" | "finish" as verb, pattern]:
+                    getattr(bob, f"{verb}_queue")(pattern)
+                case ["limit-to-one", pattern]:
+                    bob.limit_queue(pattern, running=1)
                 case ["claim", kind, target, wait]:
                     caller = start_script(CALLER.format(claim=CLAIMS[kind].format(target=target, wait=int(wait))))
                 case ["cancel"]:
