@@ -77,6 +77,10 @@ func wordsFor(field string) []string {
 		return []string{"default", "other", "n1", "", ".."}
 	case "pattern":
 		return []string{"claims/*", "facts/*", "**", "", "nosuch/*", "a/**/b"}
+	case "after":
+		return []string{"claims/a", "claims/*", "**", "", "facts/*"}
+	case "assignee":
+		return []string{"", "w1", "w2", "W"}
 	case "writer":
 		return []string{"", "w1", "role:orchestrator", "role:none"}
 	case "path", "new_path":

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -84,11 +83,7 @@ func (r *queueRig) postMany(n int, like *boardpb.Item) (keys []string) {
 		keys = append(keys, fmt.Sprintf(like.Key, i))
 		items = append(items, &boardpb.Item{Key: keys[i], Value: []byte("1"), DelayMs: like.DelayMs, Needs: like.Needs})
 	}
-	for batch := range slices.Chunk(items, state.MaxEnqueue) {
-		if got := r.apply(on("w1", "", 0, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: batch}}})); got.Tally == nil {
-			r.t.Fatal(got)
-		}
-	}
+	r.postItems(items)
 	return keys
 }
 

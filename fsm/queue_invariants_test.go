@@ -47,6 +47,9 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 	if got.Field == boardpb.FieldMemoryBudget {
 		w.seen[got.Field]++
 	}
+	if w.onTaken != nil && got.Outcome == boardpb.Outcome_OUTCOME_OK {
+		w.onTaken()
+	}
 	w.noteAnswer(c, got)
 	w.noteServed()
 	w.followItems()
@@ -58,6 +61,9 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 		w.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
 		w.noteServed()
 		w.followItems()
+	}
+	if w.rules != nil {
+		w.checkGrants()
 	}
 	w.checkItems()
 	w.checkWaits()
@@ -82,6 +88,7 @@ func (w *queueWalk) noteAnswer(c *boardpb.Command, got *boardpb.Result) {
 			wait.items[key] = item
 		}
 	}
+	wait.ruled = w.heldBack(state.ClaimedKeys(c.GetClaim())...) != ""
 	w.waits[state.WaitID(c.Actor.Principal, c.Loop, c.Seq, c.IdempotencyKey)] = wait
 }
 
@@ -101,6 +108,9 @@ func (w *queueWalk) noteServed() {
 			w.seen["wait: "+board.CodeName(one.R.Code)]++
 		} else {
 			w.seen["wait: "+board.OutcomeName(one.R.Outcome)]++
+		}
+		if wait.ruled {
+			w.seen["wait under a rule: "+board.OutcomeName(one.R.Outcome)]++
 		}
 		for key, item := range wait.items {
 			gone := w.board().Lease(key).GetPostedPos() != item.position
@@ -140,12 +150,20 @@ func (w *queueWalk) checkWaits() {
 // mustWait tells whether something is in the way of a claim, and all of that may still go by itself.
 func (w *queueWalk) mustWait(c *boardpb.Command) (waits bool) {
 	if next := c.GetClaimNext(); next != nil {
-		item, _ := w.mostUrgent(next.Pattern)
+		item, _ := w.mostUrgent(next.Pattern, c.Actor.Principal)
 		return item == nil
 	}
+	var grants []string
 	for _, key := range state.ClaimedKeys(c.GetClaim()) {
-		switch l := w.board().Lease(key); l.Status().Word() {
-		case "done", "parked":
+		l := w.board().Lease(key)
+		if item := w.items[key]; item != nil && item.assignee != "" && item.assignee != c.Actor.Principal {
+			return false
+		}
+		if l.Status().Word() != "held" || l.Loop != c.Loop {
+			grants = append(grants, key)
+		}
+		switch l.Status().Word() {
+		case "done", "parked", "cancelled":
 			return false
 		case "held":
 			waits = waits || l.Loop != c.Loop && (!c.GetClaim().Takeover || l.Owner != c.Actor.Principal)
@@ -153,7 +171,7 @@ func (w *queueWalk) mustWait(c *boardpb.Command) (waits bool) {
 			waits = true
 		}
 	}
-	return waits || c.GetFileWait() != nil
+	return waits || w.heldBack(grants...) != "" || c.GetFileWait() != nil
 }
 
 // checkBatch allows a batch to leave out only as many rows as its answer reports.
@@ -190,7 +208,7 @@ func (w *queueWalk) followItems() {
 		w.seen["removed"]++
 		delete(w.items, key)
 		for _, other := range w.items {
-			if l := b.Lease(other.key); slices.Contains(other.needs, item) && l.GetPostedPos() == other.position && l.State != boardpb.LeaseState_LEASE_STATE_DONE {
+			if l := b.Lease(other.key); slices.Contains(other.needs, item) && l.GetPostedPos() == other.position && l.State != boardpb.LeaseState_LEASE_STATE_DONE && !l.Cancelled {
 				w.t.Fatalf("%s was removed although %s needs it", key, other.key)
 			}
 		}
@@ -210,7 +228,7 @@ func (w *queueWalk) followItems() {
 		}
 		item := &postedItem{key: l.Key, position: l.PostedPos, input: input, lockNote: generation > 0, priority: state.DefaultPriority}
 		if sent := w.offered[input]; sent != nil {
-			item.priority = sent.GetPriority()
+			item.priority, item.after, item.assignee = sent.GetPriority(), sent.After, sent.Assignee
 			for _, need := range sent.Needs {
 				item.needs = append(item.needs, cmp.Or(w.items[need], &postedItem{key: need}))
 			}
@@ -256,9 +274,14 @@ func (w *queueWalk) status(item *postedItem) string {
 	switch l := w.board().Lease(item.key); {
 	case w.items[item.key] != item:
 		return "done" // it was removed when nothing unfinished needed it
+	case l.Cancelled:
+		return "cancelled"
 	case l.State != boardpb.LeaseState_LEASE_STATE_FREE:
 		return board.StateName(l.State)
 	case slices.ContainsFunc(item.needs, func(need *postedItem) bool { return w.status(need) != "done" }):
+		return "blocked"
+	case w.awaits(item):
+		w.seen["awaiting"]++
 		return "blocked"
 	case l.FreeTMs > w.now:
 		return "delayed"
@@ -267,11 +290,13 @@ func (w *queueWalk) status(item *postedItem) string {
 }
 
 func (w *queueWalk) stuck(item *postedItem) bool {
-	return w.status(item) == "blocked" && slices.ContainsFunc(item.needs, func(need *postedItem) bool { return w.status(need) == "parked" || w.stuck(need) })
+	return w.status(item) == "blocked" && (w.awaitsInVain(item) || slices.ContainsFunc(item.needs, func(need *postedItem) bool {
+		return w.status(need) == "parked" || w.status(need) == "cancelled" || w.stuck(need)
+	}))
 }
 
 // mostUrgent is the item that a claim of the pattern must get, or nil, and how many have each status.
-func (w *queueWalk) mostUrgent(pattern string) (first *postedItem, counts map[string]uint64) {
+func (w *queueWalk) mostUrgent(pattern, principal string) (first *postedItem, counts map[string]uint64) {
 	p, _ := state.ParsePattern(pattern)
 	b, counts := w.board(), map[string]uint64{}
 	for key, item := range w.items {
@@ -281,7 +306,7 @@ func (w *queueWalk) mostUrgent(pattern string) (first *postedItem, counts map[st
 		if counts[w.status(item)]++; w.stuck(item) {
 			counts["stuck"]++
 		}
-		if w.status(item) == "ready" && (first == nil || item.priority < first.priority ||
+		if w.status(item) == "ready" && !w.passesOver(item, principal) && (first == nil || item.priority < first.priority ||
 			item.priority == first.priority && b.Lease(key).QueuePos < b.Lease(first.key).QueuePos) {
 			first = item
 		}
@@ -292,7 +317,8 @@ func (w *queueWalk) mostUrgent(pattern string) (first *postedItem, counts map[st
 // claimNext claims without waiting, and compares the answer and the counts with the model's.
 func (w *queueWalk) claimNext() {
 	loop, pattern := w.anyLoop(), w.pattern()
-	want, counts := w.mostUrgent(pattern)
+	principal := w.board().Loop(loop).Principal
+	want, counts := w.mostUrgent(pattern, principal)
 	w.seen["stuck"] += int(counts["stuck"])
 	progress, refused := board.ProgressOf(w.board(), pattern)
 	if refused != nil {
@@ -301,6 +327,7 @@ func (w *queueWalk) claimNext() {
 	if c := progress.Counts; c.Ready != counts["ready"] || c.Blocked != counts["blocked"] || progress.Stuck != counts["stuck"] {
 		w.t.Fatalf("%s has %v and %d stuck, want %v", pattern, c, progress.Stuck, counts)
 	}
+	w.checkProgress(pattern, principal)
 	generations := maps.Clone(w.generations)
 	got := w.under(loop, "claim_next %s 9s", pattern)
 	if want == nil {

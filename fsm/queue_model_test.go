@@ -35,6 +35,10 @@ type queueWalk struct {
 	served      []state.Served
 	lists       [2]*postedList
 
+	rules      map[string]*modelRule // by pattern; nil: the walk does not steer
+	onTaken    func()                // changes the model if the next command is accepted
+	checkedRev uint64                // up to which the grants were checked
+
 	seen   map[string]int    // how often each interesting case came up
 	broken map[string]string // below level 3: each invariant that did not hold, with its first case
 }
@@ -47,6 +51,8 @@ type postedItem struct {
 	lockNote bool   // the holder of a lock wrote it
 	priority uint32
 	needs    []*postedItem
+	after    []string
+	assignee string
 }
 
 // postedList is a backlog that a producer posts in parts, and again from the start.
@@ -62,6 +68,7 @@ type pendingWait struct {
 	command *boardpb.Command
 	until   int64
 	items   map[string]*postedItem // that it named
+	ruled   bool                   // a rule was in its way
 	early   bool                   // it began below level 3
 }
 
@@ -69,9 +76,17 @@ const walkSteps = 500
 
 // walkQueue runs one seed. The level rises to 3 at a step, which may lie beyond the last one.
 func walkQueue(t *testing.T, seed uint64, riseAt int, seen map[string]int, broken map[string]string) {
-	w := &queueWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 2)), items: map[string]*postedItem{},
+	newQueueWalk(t, seed, seen, broken).walk(seed, riseAt)
+}
+
+func newQueueWalk(t *testing.T, seed uint64, seen map[string]int, broken map[string]string) *queueWalk {
+	return &queueWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 2)), items: map[string]*postedItem{},
 		offered: map[string]*boardpb.Item{}, arrived: map[string]bool{}, generations: map[string]uint64{}, versions: map[string]uint64{},
-		granted: map[string]bool{}, waits: map[string]*pendingWait{}, seen: seen, broken: broken, risesLater: riseAt < walkSteps}
+		granted: map[string]bool{}, waits: map[string]*pendingWait{}, seen: seen, broken: broken}
+}
+
+func (w *queueWalk) walk(seed uint64, riseAt int) {
+	w.risesLater = riseAt < walkSteps
 	w.fsm.opts.Served = func(served []state.Served) { w.served = append(w.served, served...) }
 	w.changeSettings()
 	for step := range walkSteps {
@@ -83,7 +98,7 @@ func walkQueue(t *testing.T, seed uint64, riseAt int, seen map[string]int, broke
 		if step%25 == 0 {
 			w.twin = w.restored() // it has built none of the indexes by following commits
 			w.run("board.fork default copy at=%d", max(w.board().Rev(), 9)-w.dice.Uint64N(9))
-			everyBoardReplays(t, w.fsm.View())
+			everyBoardReplays(w.t, w.fsm.View())
 			w.run("board.delete copy")
 		}
 		w.step()
@@ -174,6 +189,10 @@ func (w *queueWalk) sendUnder(loop string, c *boardpb.Command) *boardpb.Result {
 }
 
 func (w *queueWalk) step() {
+	if w.steers() && w.dice.IntN(3) == 0 {
+		w.steer()
+		return
+	}
 	switch n := w.dice.IntN(40); {
 	case n < 4:
 		w.post()
@@ -325,6 +344,8 @@ func (w *queueWalk) manage() {
 		w.under(loop, "unpark %s", w.keyThatIs("parked"))
 	case n < 5:
 		w.under(loop, "delete %s", w.keyThatIs(pick(w, "blocked", "delayed", "done", "parked")))
+	case n == 5 && w.steers():
+		w.under(loop, `op purge {pattern: "**" state: LEASE_STATE_PARKED cancelled: true}`)
 	case n < 9:
 		w.under(loop, "purge %s %s", pick(w, w.pattern(), "**", "results/**"), pick(w, "done", "done", "parked"))
 	case n < 11:

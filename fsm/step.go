@@ -147,7 +147,7 @@ func (m *machine) commit(x *state.Txn, free []string) {
 	name, aftermath := x.BoardName(), steer.AftermathOf(x)
 	board.CountIdle(x)
 	x.Commit()
-	aftermath.Settle(m.state, name, commitServed)
+	free = append(free, aftermath.Settle(m.state, name, commitServed)...)
 	for len(free) > 0 {
 		x = m.state.BeginTxn(name, nil)
 		free = board.Serve(x, free)

@@ -18,7 +18,7 @@ func level3Feature(r *boardpb.SnapshotRecord) string {
 		if hasField(v.Head.GetSettings().ProtoReflect(), isLevel3Field) {
 			return "settings of feature level 3"
 		}
-	case *boardpb.SnapshotRecord_Spared, *boardpb.SnapshotRecord_Removed:
+	case *boardpb.SnapshotRecord_Spared, *boardpb.SnapshotRecord_Removed, *boardpb.SnapshotRecord_QueueRule:
 	case *boardpb.SnapshotRecord_Entry, *boardpb.SnapshotRecord_Lease, *boardpb.SnapshotRecord_Event: // too many for reflection
 	default:
 		if arm := r.ProtoReflect().WhichOneof(recordArms); isLevel3Field(arm) {
@@ -28,30 +28,11 @@ func level3Feature(r *boardpb.SnapshotRecord) string {
 	return ""
 }
 
-// steeringFeature is level3Feature for the newest state of an item. A cancelled item becomes a parked one, unless it
-// has needs, which count only for a parked one.
-func steeringFeature(v *View, r *boardpb.SnapshotRecord) string {
-	l := r.GetLease()
-	if l.GetAssignee() == "" && len(l.GetAfter()) == 0 && l.GetNeedsPos() == 0 && !l.GetCancelled() {
-		return ""
-	}
-	switch l = v.Board(r.Board).Lease(l.Key); {
-	case isDone(l):
-	case l.Assignee != "":
-		return "an assignee, for " + l.Key
-	case len(l.After) > 0:
-		return "an item that comes after others, " + l.Key
-	case len(l.Needs) > 0 && (l.Cancelled || l.NeedsPos > 0):
-		return "a cancelled or edited item with prerequisites, " + l.Key
-	}
-	return ""
-}
-
 // stripLevel3 returns r if it has nothing of level 3, nil if it has nothing else, and otherwise a copy without
 // the fields that firstLevel3Field lists. It never changes r, whose contents belong to the live state.
 func stripLevel3(level3 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 	switch v := r.Record.(type) {
-	case *boardpb.SnapshotRecord_Removed:
+	case *boardpb.SnapshotRecord_Removed, *boardpb.SnapshotRecord_QueueRule:
 		return nil
 	case *boardpb.SnapshotRecord_Spared: // it is older than the history of its key, and counts the same bytes
 		r = &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_Entry{Entry: v.Spared}}

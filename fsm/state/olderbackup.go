@@ -16,7 +16,7 @@ type Backup interface {
 
 // BackupAt returns the board for a reader that knows only a lower feature level. It keeps every value and version,
 // and leaves out the bookkeeping of the higher levels. The error names data that the level cannot hold.
-// It walks the board once, and keeps no copy.
+// It walks the board once, and its items twice, and keeps no copy.
 func (b *Board) BackupAt(level uint32) (Backup, error) { return newOlderBackup(b.view, b, level) }
 
 // BackupAt does the same for all boards. It also returns the cluster record that belongs to the digest.
@@ -39,6 +39,7 @@ type olderBackup struct {
 	source  Backup
 	level   uint32
 	level3  *fieldFilter
+	items   map[string]*level2Items                  // by board
 	spared  map[keyOfBoard][]*boardpb.SnapshotRecord // converted, oldest first
 	sum     Sum
 	applied uint64 // set if the source is a View
@@ -50,7 +51,7 @@ type keyOfBoard struct{ board, key string }
 func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) {
 	digest := source.Digest()
 	b := &olderBackup{view: v, source: source, level: level, level3: newFieldFilter(isLevel3Field),
-		spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
+		items: map[string]*level2Items{}, spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
 	var e encoder
 	err := source.Export(func(r *boardpb.SnapshotRecord) error {
 		converted, err := b.convert(r)
@@ -72,7 +73,7 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if isOfJob(r) { // no restore continues one
 		return nil, nil
 	}
-	feature, converted := cmp.Or(level3Feature(r), steeringFeature(b.view, r)), stripLevel3(b.level3, r)
+	feature, converted := level3Feature(r), stripLevel3(b.level3, b.convertItems(r))
 	if converted != nil && b.level < Level2 {
 		feature, converted = cmp.Or(feature, level2Feature(converted), runningDelay(b.view, converted)), stripLevel2(converted)
 	}
@@ -80,6 +81,16 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 		return nil, fmt.Errorf("board %s uses %s", r.Board, feature)
 	}
 	return converted, nil
+}
+
+func (b *olderBackup) convertItems(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
+	if r.Board == ClusterBoard || r.GetHead() == nil && r.GetLease() == nil {
+		return r
+	}
+	if b.items[r.Board] == nil {
+		b.items[r.Board] = newLevel2Items(b.view.Board(r.Board))
+	}
+	return b.items[r.Board].convert(r)
 }
 
 func (b *olderBackup) Digest() [16]byte { return b.sum.Bytes() }

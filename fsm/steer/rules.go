@@ -82,26 +82,30 @@ type Aftermath struct{ eased, finished []state.Pattern }
 func AftermathOf(x *state.Txn) Aftermath { return Aftermath{x.EasedRules(), x.FinishedRules()} }
 
 // Settle does that work. It takes a commit for each grant, because the queues show only what is committed.
-func (a Aftermath) Settle(s *state.State, name string, commit func(*state.Txn)) {
+// It returns the keys that it granted, for which other claims of their new holders may wait.
+func (a Aftermath) Settle(s *state.State, name string, commit func(*state.Txn)) (granted []string) {
 	if len(a.eased) > 0 {
-		serveInOrder(s, name, a.eased, commit)
+		granted = serveInOrder(s, name, a.eased, commit)
 	}
 	for _, p := range a.finished {
 		x := s.BeginTxn(name, nil)
 		endFinished(x, p)
 		commit(x)
 	}
+	return granted
 }
 
 // serveInOrder offers the waiting claims their turn, the oldest first, until the rules that eased allow no more.
-func serveInOrder(s *state.State, name string, eased []state.Pattern, commit func(*state.Txn)) {
+func serveInOrder(s *state.State, name string, eased []state.Pattern, commit func(*state.Txn)) (granted []string) {
 	x := s.BeginTxn(name, nil)
 	for w := x.NextWait(0); w != nil && x.MayGrantUnder(eased); w = x.NextWait(w.Number) {
 		if board.ServeWait(x, w) {
+			granted = append(granted, x.ChangedLeases()...)
 			commit(x)
 			x = s.BeginTxn(name, nil)
 		}
 	}
+	return granted
 }
 
 // endFinished wakes the claims that wait for more items of a queue whose last item has ended.

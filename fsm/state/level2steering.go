@@ -1,0 +1,84 @@
+package state
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// level2Items converts the steered items of one board for a backup of feature level 2. A cancelled item is a parked
+// one there. So is an item that the level would hand out too early or to the wrong name, and its reason says why.
+type level2Items struct {
+	board      *Board
+	afterBytes uint64         // what the lists of after count for, which are left out
+	dependents map[string]int // by key: how many more dependents an item has by the rules of level 2
+}
+
+func newLevel2Items(b *Board) *level2Items {
+	c := &level2Items{board: b, dependents: map[string]int{}}
+	b.PeekLeases("", func(_ string, l *boardpb.Lease) bool {
+		c.afterBytes += NeedsBytes(l.After)
+		c.eachNeed(l, func(need *boardpb.Lease, atLevel3, atLevel2 bool) {
+			if atLevel2 && !atLevel3 {
+				c.dependents[need.Key]++
+			} else if atLevel3 && !atLevel2 {
+				c.dependents[need.Key]--
+			}
+		})
+		return true
+	})
+	return c
+}
+
+// eachNeed visits the needs of an item that the two levels may count differently, and says where each counts.
+func (c *level2Items) eachNeed(l *boardpb.Lease, each func(need *boardpb.Lease, atLevel3, atLevel2 bool)) {
+	if isDone(l) || !l.Cancelled && l.NeedsPos == 0 {
+		return
+	}
+	for _, key := range l.Needs {
+		if need := c.board.Lease(key); IsPrerequisite(need, l) {
+			each(need, !l.Cancelled, need.PostedPos < l.PostedPos)
+		}
+	}
+}
+
+// convert returns r if it needs no change, and otherwise a copy. stripLevel3 then takes the fields away.
+func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
+	if r.GetHead() != nil && c.afterBytes > 0 {
+		r = proto.CloneOf(r)
+		r.GetHead().LiveBytes -= c.afterBytes
+	}
+	l := r.GetLease()
+	if l == nil || !l.Cancelled && l.Assignee == "" && len(l.After) == 0 && l.NeedsPos == 0 && c.dependents[l.Key] == 0 {
+		return r
+	}
+	next := CloneLease(l)
+	var lost []string
+	if l.Assignee != "" {
+		lost = append(lost, "it was assigned to "+l.Assignee)
+	}
+	if len(l.After) > 0 {
+		lost = append(lost, "it came after "+strings.Join(l.After, ", "))
+	}
+	if c.board.Lease(l.Key).Rev == l.Rev { // only the newest state has to add up
+		next.Dependents = uint32(int(l.Dependents) + c.dependents[l.Key])
+		c.eachNeed(l, func(need *boardpb.Lease, atLevel3, atLevel2 bool) {
+			switch {
+			case isDone(need) || atLevel2 == atLevel3:
+			case atLevel2:
+				next.Unmet++
+			default:
+				next.Unmet--
+				lost = append(lost, "it needed "+need.Key)
+			}
+		})
+	}
+	if len(lost) > 0 && l.Pending() {
+		reason := "parked by a backup for an older release: " + strings.Join(lost, "; ")
+		next.State, next.Reason = boardpb.LeaseState_LEASE_STATE_PARKED, reason[:min(len(reason), MaxText)]
+		next.Owner, next.Loop, next.QueuePos, next.FreeTMs = "", "", 0, 0
+	}
+	return &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_Lease{Lease: next}}
+}
