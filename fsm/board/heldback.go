@@ -49,6 +49,20 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	}
 }
 
+// recallPassedOver gives a repeated answer without an item what the rules say now, since their part is not kept.
+func recallPassedOver(x *state.Txn, r *boardpb.Result) {
+	p, why := state.ParsePattern(r.Key)
+	if why != "" || x.RuleCount() == 0 {
+		return
+	}
+	r.Open = x.Command().GetClaimNext() != nil && x.IsOpen(p)
+	if spaces, _ := leasedSpaces(x.Schema(), p); isHeldBack(r) {
+		if hold := x.PatternHold(p, spaces, Caller(x)); hold.Why == r.Field {
+			r.Rule = hold.Rule.Pattern
+		}
+	}
+}
+
 // ServeWait gives a waiting claim the answer that a new claim would get, unless that is to wait. The Txn must
 // have changed no item, because the queues would not show that.
 func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {

@@ -121,6 +121,7 @@ func recallOutcome(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 		}
 	case boardpb.Outcome_OUTCOME_TIMEOUT:
 		r.Next, r.Limit, r.Holder = r.Limit, 0, k.Who
+		recallPassedOver(x, r)
 	case boardpb.Outcome_OUTCOME_PENDING:
 		r.Holder = k.Who
 	case boardpb.Outcome_OUTCOME_DONE:

@@ -94,9 +94,20 @@ func explainKeptFrom(r *boardpb.Result) (message, hint string) {
 	return "", ""
 }
 
-// timeLimitReason is the reason of an attempt that the board ended.
+// timeLimitReason is the reason of an attempt that the board ended. It writes the limit as Go does, so that it reads
+// the same as when a worker's own clock ends the attempt.
 func timeLimitReason(l *boardpb.Lease) string {
-	return "the attempt exceeded its time limit of " + span(l.TimeLimitMs)
+	ms := l.TimeLimitMs
+	limit := fmt.Sprintf("%gs", float64(ms%60_000)/1000)
+	switch {
+	case ms < 1000:
+		limit = fmt.Sprintf("%dms", ms)
+	case ms >= 3_600_000:
+		limit = fmt.Sprintf("%dh%dm", ms/3_600_000, ms/60_000%60) + limit
+	case ms >= 60_000:
+		limit = fmt.Sprintf("%dm", ms/60_000) + limit
+	}
+	return "the attempt exceeded its time limit of " + limit
 }
 
 // RateText writes a rate as people type it: "100/m", "5/10s".
