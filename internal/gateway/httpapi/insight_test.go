@@ -10,6 +10,8 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
 )
 
 // attempt claims a key and ends the lease by a route.
@@ -275,5 +277,20 @@ func TestTheTimeLeftFollowsTheRateAndTheRules(t *testing.T) {
 		wantSeconds("claims/p2*", 0, 0, `{"unknown":"no_progress"}`)
 		wantSeconds("claims/p3*", 9*3600-62, 9*3600-60, `{"rule":"claims/p3*"}`)
 		c.call(400, "GET /forecast?"+strings.Repeat("pattern=claims/*&", 33), "")
+	})
+}
+
+func TestTheReadsThatExplainAQueueWorkAtLevel1(t *testing.T) {
+	runCluster(t, clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 1 }}, func(t *testing.T, c *session) {
+		c.call(200, "PUT /keys/claims/a", "1")
+		c.call(200, "PUT /keys/claims/b", "2")
+		c.attempt("claims/a", "complete", `{"result":3}`)
+		c.attempt("claims/b", "fail", `{"reason":"no route to 10.0.0.7"}`)
+		c.call(200, "GET /search?previews=true", "").want(`{"matches":[{"input":{"text":"1"},"result":{"text":"3"}},{"error":{"text":"~no route"}}]}`)
+		c.call(200, "GET /failures", "").want(`{"groups":[{"reason":"no route to <n>"}]}`)
+		c.call(200, "GET /graph?key=claims/b", "").want(`{"nodes":[{"status":"ready"}],"edges":[]}`)
+		c.call(200, "GET /workers", "").want(`{"workers":[{"done":1,"failed":1}]}`)
+		c.call(200, "GET /activity?points=1&window_ms=604800000", "").want(`{"truncated":false}`)
+		c.call(200, "GET /forecast", "").want(`{"queues":[{"left":1,"unknown":null}]}`)
 	})
 }
