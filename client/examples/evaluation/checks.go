@@ -64,7 +64,7 @@ func gather(ctx context.Context, h *harness.Host) (*evidence, error) {
 	return e, nil
 }
 
-// perPrompt counts the events of some kinds for each prompt, and for all.
+// perPrompt counts the matching events for each prompt, and for all.
 func (e *evidence) perPrompt(matches func(*boardpb.Event) bool) (counts map[string]int, total int) {
 	counts = map[string]int{}
 	for _, event := range e.feed {
@@ -107,15 +107,13 @@ func (e *evidence) cancellations() (bool, string) {
 	return cancels > 0 && cancels == len(e.cancelled) && withResult == 0, fmt.Sprintf("%d of %d cancelled prompts have a result", withResult, cancels)
 }
 
-// attempts allows a prompt the attempt that succeeded, and one for each that ran out of time or lost its lease.
+// attempts compares the board's count of a prompt's attempts with its grants that did not end in a 429.
 func (e *evidence) attempts() (bool, string) {
-	_, postponed := e.perPrompt(is(boardpb.Kind_KIND_RELEASE))
-	cutOff, _ := e.perPrompt(func(e *boardpb.Event) bool {
-		return e.Kind == boardpb.Kind_KIND_LEASE_EXPIRED || e.Kind == boardpb.Kind_KIND_FAIL && strings.Contains(e.Reason, "time limit")
-	})
+	grants, _ := e.perPrompt(isGrant)
+	releases, postponed := e.perPrompt(is(boardpb.Kind_KIND_RELEASE))
 	used := 0
 	for _, item := range e.done {
-		used += max(0, int(item.Attempts)-1-cutOff[item.Key])
+		used += max(0, int(item.Attempts)-(grants[item.Key]-releases[item.Key]))
 	}
 	return postponed > 0 && used == 0, fmt.Sprintf("%d answers of 429 used %d attempts", postponed, used)
 }

@@ -106,7 +106,8 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	guard.WatchLoop(c.loop.ID())
 	lease := c.loop.Held(r.GetKey(), r.GetGeneration())
 	if lease == nil {
-		return fmt.Errorf("the lease of %s was over before the command could start", r.GetKey())
+		return &exitcode.Error{Status: exitcode.State, Hint: a.console.Hint("{why $key}", r.GetKey()),
+			Msg: fmt.Sprintf("the lease of %s was over before the command could start", r.GetKey())}
 	}
 	a.console.Warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.loop.ID())
 	if before := steeredText(r) + previousText(r); before != "" {
