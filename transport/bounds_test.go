@@ -45,6 +45,7 @@ func TestMetricsCountCancelledItemsAndQueueRules(t *testing.T) {
 			{Op: &boardpb.Command_CancelItems{CancelItems: &boardpb.CancelItems{Items: &boardpb.Selection{Pattern: "claims/a"}}}},
 			{Op: &boardpb.Command_QueueSet{QueueSet: &boardpb.QueueSet{Pattern: "claims/*", Paused: new(true), MaxRunning: new(uint32(1))}}},
 		} {
+			cmd.Board = "default"
 			if r := s.apply(uint64(i+1), cmd); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
 				t.Fatal(r)
 			}

@@ -76,11 +76,12 @@ func endDelays(q *request, in itemSelection) (jsonform.Object, error) {
 		}
 		return o, nil
 	}
+	if res := endedOtherwise(err); res != nil {
+		res.Hint = addStatus
+		return nil, refuse(res)
+	}
 	if res := proto.CloneOf(resultOf(err)); res.Field == "expect" {
 		res.Hint += "; " + addStatus
-		return nil, refuse(res)
-	} else if res.Code == boardpb.Code_CODE_WRONG_STATE && slices.Contains([]string{"parked", "cancelled", "done"}, res.Field) {
-		res.Hint = addStatus
 		return nil, refuse(res)
 	}
 	return nil, err

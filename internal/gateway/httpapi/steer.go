@@ -15,6 +15,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/inprocess"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/stepkey"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -48,11 +49,25 @@ func retryItems(q *request, in *struct {
 		return nil, badRequest("status", addStatus, "note and keys need a status")
 	case in.Status == nil:
 		return endDelays(q, in.itemSelection)
+	case in.derivedStatus():
+		return nil, badRequest("status", "use one of: parked, cancelled, done, delayed", "a retry cannot take stalled or retrying items")
 	}
 	o, err := in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
 		return q.board.Retry(ctx, items, client.RetryOptions{Note: in.Note})
 	})
-	return append(o, jsonform.Obj("count", o.Get("changed"))...), err
+	if res := endedOtherwise(err); res != nil {
+		res.Hint = fmt.Sprintf(`to retry it all the same, send "status":%q`, res.Field)
+		return nil, refuse(res)
+	}
+	return append(o, jsonform.Obj("count", o.Get("changed"))...), err // the released answer always has count
+}
+
+// endedOtherwise returns a copy of the refusal for an item that a retry would take with another status, or nil.
+func endedOtherwise(err error) *boardpb.Result {
+	if !errors.Is(err, client.ErrWrongState) || !slices.Contains([]string{"parked", "cancelled", "done"}, resultOf(err).Field) {
+		return nil
+	}
+	return proto.CloneOf(resultOf(err))
 }
 
 func editItems(q *request, in *struct {
@@ -65,6 +80,9 @@ func editItems(q *request, in *struct {
 	Value    jsonform.Raw `json:"value" doc:"The new input: any JSON value."`
 	Reason   string       `json:"reason" doc:"Why the item is changed."`
 }) (jsonform.Object, error) {
+	if in.Priority == nil && in.Delay == nil && in.Needs == nil && in.After == nil && in.For == nil && in.Value == nil {
+		return nil, badRequest("body", "add one of: priority, delay_ms, needs, after, for, value", "the body names no change")
+	}
 	changes := client.Changes{Priority: in.Priority, Needs: in.Needs, After: in.After, Assignee: in.For, Value: in.Value, Reason: in.Reason}
 	if in.Delay != nil {
 		changes.Delay = new(in.Delay.duration())
@@ -94,6 +112,9 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		if items, replayed, err = in.verified(ctx, q, body, items, apply); err != nil {
 			return nil, err
 		}
+		if in.sameEachTime() {
+			ctx = client.WithIdempotencyKey(ctx, stepkey.Next(q.idempotencyKey))
+		}
 	default:
 		ctx = inprocess.Patient(q.ctx)
 	}
@@ -122,6 +143,9 @@ func (in steeredItems) derivedStatus() bool {
 func (in steeredItems) searches() bool {
 	return in.Text != "" || in.Holder != "" || in.Failure != "" || in.derivedStatus()
 }
+
+// sameEachTime reports whether a repeat sends the same commands, so that the board can replay those that it has had.
+func (in steeredItems) sameEachTime() bool { return !in.searches() && in.Generation == nil }
 
 // selection checks the request, and returns what the board can select by itself.
 func (in steeredItems) selection() (client.Selection, error) {
@@ -177,7 +201,7 @@ func (in steeredItems) found(q *request, items client.Selection) (client.Selecti
 }
 
 // verified checks expect and if_generation. A repeat would see what its first try has done, so it takes over that
-// try's verdict, and changes only the items that are still as they were then.
+// try's verdict. Unless the board can replay its steps, it changes only the items that are still as they were then.
 func (in steeredItems) verified(ctx context.Context, q *request, body any, items client.Selection, apply steering) (_ client.Selection, replayed bool, err error) {
 	mismatch, err := in.mismatch(ctx, q, &items, apply)
 	if err != nil {
@@ -193,16 +217,16 @@ func (in steeredItems) verified(ctx context.Context, q *request, body any, items
 			Message: "the items were not as expected at the first try, so nothing was changed", Hint: "send it again with a new Idempotency-Key"})
 		mismatch.Replayed = mark.GetReplayed()
 		return items, false, refuse(mismatch)
-	case mark.GetReplayed():
+	case mark.GetReplayed() && !in.sameEachTime():
 		items.UpToRev = mark.Rev
-		if items.Pattern != "" && !strings.Contains(items.Pattern, "*") { // a single key would be refused for its new status
+		if items.Pattern != "" { // a single key would be refused for its new status
 			items.Pattern, items.Keys = "", []string{items.Pattern}
 		}
 	}
 	return items, mark.GetReplayed(), nil
 }
 
-// mismatch returns a refusal if the items are not as the caller expects. It notes in items the revision that it has checked.
+// mismatch returns a refusal if the items are not as the caller expects. It ties items to the generation that it has checked.
 func (in steeredItems) mismatch(ctx context.Context, q *request, items *client.Selection, apply steering) (*boardpb.Result, error) {
 	if in.Generation != nil {
 		page, read, err := q.board.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
@@ -226,7 +250,7 @@ func (in steeredItems) mismatch(ctx context.Context, q *request, items *client.S
 	if errors.Is(err, client.ErrWrongState) { // the first try may have changed the key
 		return proto.CloneOf(resultOf(err)), nil
 	}
-	if items.UpToRev = cmp.Or(items.UpToRev, q.board.Rev()); err != nil || would.Changed == *in.Expect {
+	if err != nil || would.Changed == *in.Expect {
 		return nil, err
 	}
 	return unexpectedCount(*in.Expect, would.Changed), nil

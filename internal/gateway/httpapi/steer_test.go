@@ -98,7 +98,8 @@ func TestRetryNeedsAStatusToDoMoreThanEndDelays(t *testing.T) {
 		}
 		c.call(200, "POST /items/retry", `{"pattern":"claims/*","status":"parked"}`).want(`{"changed":1,"count":1}`)
 		c.call(200, c.call(200, "POST /claims", `{"key":"claims/b"}`).leaseRoute("complete"), `{"result":2}`)
-		c.call(409, "POST /items/retry", `{"key":"claims/b","status":["parked"]}`).want(`{"code":"wrong_state","field":"done"}`)
+		c.call(409, "POST /items/retry", `{"key":"claims/b","status":["parked"]}`).want(`{"code":"wrong_state","field":"done","hint":"~\"status\":\"done\""}`)
+		c.call(400, "POST /items/retry", `{"pattern":"claims/*","status":"stalled"}`)
 		c.call(200, "POST /items/retry", `{"key":"claims/b","status":["done"],"note":"check it"}`)
 		c.call(200, "POST /claims", `{"key":"claims/b"}`).want(`{"retried":{"by":"guest","note":"check it","result_ref":"claims/b@2","worker":"guest"}}`)
 	})
@@ -110,6 +111,7 @@ func TestEditChangesOnlyWhatItNames(t *testing.T) {
 		c.call(200, "POST /items", `{"key":"claims/last","value":1,"priority":2,"for":"ann","after":["claims/a*"]}`)
 		const last = "GET /claims?pattern=claims/last&state=free"
 		c.call(200, last, "").want(`{"claims":[{"status":"blocked","for":"ann","after":["claims/a*"],"blocked_by":["~claims/a"]}]}`)
+		c.call(400, "POST /items/edit", `{"pattern":"claims/*","text":"nowhere"}`).want(`{"hint":"~delay_ms"}`)
 		c.call(400, "POST /items/edit", `{"key":"claims/a","needs":["claims/last"]}`).want(`{"field":"cycle"}`)
 		c.call(200, "POST /items/edit", `{"key":"claims/last","after":[],"value":null}`).want(`{"changed":1}`)
 		c.call(200, last, "").want(`{"claims":[{"status":"ready","for":"ann","after":null,"priority":2}]}`)
@@ -152,6 +154,29 @@ func TestAFilterSteersOnlyWhatItFinds(t *testing.T) {
 			`{"pattern":"claims/*","if_generation":1}`, `{"pattern":"claims/*","status":["stalled","ready"]}`, `{"pattern":"claims/*","status":"gone"}`} {
 			c.call(400, "POST /items/cancel", body)
 		}
+	})
+}
+
+func TestRetryTakesOneGroupOfFailures(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.post("a", "b", "c")
+		c.park("a", "out of memory")
+		c.park("b", "bad input")
+		c.park("c", "out of memory")
+		group := c.call(200, "GET /failures", "").text("groups.0.id")
+		c.call(200, "POST /items/retry", `{"pattern":"claims/*","status":"parked","failure":"`+group+`"}`).want(`{"changed":2}`)
+		c.call(200, "GET /claims?state=parked", "").want(`{"claims":[{"key":"claims/b"}]}`)
+	})
+}
+
+func TestAnExpectedCancelAlsoTakesTheLastStepThatItUnblocks(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.post("a")
+		c.call(200, "POST /items", `{"key":"claims/last","value":1,"after":["claims/a"]}`)
+		for range 2 {
+			c.call(200, "POST /items/cancel", `{"pattern":"claims/*","expect":2}`, "Idempotency-Key: k").want(`{"changed":2}`)
+		}
+		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"cancelled":2}}`)
 	})
 }
 
