@@ -56,3 +56,11 @@ export async function researchBoard(name: string, text?: string) {
   });
   return board;
 }
+
+export const traceback = (error: string) =>
+  `Traceback (most recent call last):
+  File "/srv/eval/run.py", line 88, in <module>
+    answer = grade(ask(item["prompt"]))
+  File "/srv/eval/grader.py", line 41, in grade
+    return json.loads(reply)["score"]
+${error}`;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { after, type TestContext, test } from "node:test";
-import axe from "axe-core";
-import type { BrowserContextOptions, Locator, Page } from "playwright-core";
+import { after, test } from "node:test";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
+import { steeringTests } from "./steering.ts";
+import { audit, button, confirm, follow, go, open, see } from "./user.ts";
 
 // The demo runs beside the first tests, because it waits before its first failover.
 const demo = spawn(binary, ["demo", "--ui", "--workers", "2"], { stdio: ["ignore", "ignore", "pipe"] });
@@ -19,50 +19,6 @@ after(() => Promise.all([demo.kill(), shutDown()]));
 await researchBoard("research");
 
 const CONTENT = ["now", "items", "item?key=claims/parse-annual-report", "events", "phases?phase=market", "transcript", "files"];
-const see = (within: Page | Locator, text: string | RegExp) => within.getByText(text).first().waitFor();
-const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
-const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
-
-/** Every test fails on an exception, a policy violation or a request to another origin. */
-async function open(t: TestContext, route: string, token = operator, options: BrowserContextOptions = {}) {
-  const { page, faults } = await openTab(route.startsWith("http") ? route : `${origin}/ui/#/${route}`, token, options);
-  t.after(async () => {
-    if ("passed" in t && !t.passed) t.diagnostic(`${faults}\n${(await page.innerText("body")).replace(/\s+/g, " ").slice(0, 2000)}`);
-    await page.close();
-    assert.deepEqual(faults, []);
-  });
-  return page;
-}
-
-async function go(page: Page, route: string) {
-  await page.evaluate((hash) => location.assign(hash), `#/${route}`);
-  await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
-  await page.waitForSelector("main:has(.card):not(:has([aria-busy], [role=alert]))");
-}
-
-/** Confirms the open dialog. An election may interrupt that, and the user then confirms again. */
-async function confirm(page: Page, outcome: string | RegExp) {
-  const unavailable = async () => {
-    const [response] = await Promise.all([
-      page.waitForResponse((r) => r.request().method() === "POST" && !r.request().postData()?.includes("dry_run")),
-      page.click("dialog .primary"),
-    ]);
-    return response.status() === 503;
-  };
-  if (await unavailable()) await untilHealthy().then(unavailable);
-  await see(page, outcome);
-}
-
-async function audit(page: Page, name: string) {
-  if (process.env.UI_SCREENSHOTS) await page.screenshot({ path: `${process.env.UI_SCREENSHOTS}/${name}.png` });
-  if (await page.evaluate("!window.axe")) await page.evaluate(axe.source);
-  const violations = await page.evaluate<axe.Result[]>("axe.run({preload: false, resultTypes: ['violations']}).then((r) => r.violations)");
-  assert.deepEqual(
-    violations.map((v) => `${name}: ${v.id} ${v.nodes[0].html} ${v.nodes[0].failureSummary}`),
-    [],
-  );
-  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
-}
 
 test("a link survives signing in, and a revoked token signs out", async (t) => {
   assert.ok(readFileSync("n1.log", "utf8").includes(`${origin}/ui/`));
@@ -98,7 +54,7 @@ for (const [look, options, background] of [
 ] as const) {
   test(`every screen passes axe and fits: ${look}`, async (t) => {
     const page = await open(t, "research/now", operator, options);
-    for (const screen of [...CONTENT, "cluster", "connect"]) {
+    for (const screen of [...CONTENT, "queues", "failures", "workers", "cluster", "connect"]) {
       await go(page, `research/${screen}`);
       await audit(page, `${look}-${screen.split("?")[0]}`);
     }
@@ -111,8 +67,8 @@ for (const [look, options, background] of [
 
 test("the demo shows a failover, and ends on Ctrl-C", async (t) => {
   const page = await open(t, await eventually(() => /http:\S+/.exec(demoLog)?.[0] ?? assert.fail(demoLog)), "");
-  await button(page, "Unpark claims/f-1").click();
-  await confirm(page, "Unparked");
+  await button(page, "Retry claims/f-1").click();
+  await confirm(page, "Retried claims/f-1");
   await see(page, /peak [1-9]/);
   const term = await eventually(() => /^.*leads term (\d+)/s.exec(demoLog)?.[1] ?? assert.fail(demoLog));
   await follow(page, "Cluster");
@@ -160,12 +116,8 @@ test("actions work by keyboard, and carry the generation or version that was sho
   await see(page, "9007199254740993");
 
   await go(page, "actions/items");
-  for (const [verb, item] of [
-    ["Unpark", "parse-annual-report"],
-    ["Retry", "fetch-patents"],
-    ["Reopen", "list-vendors"],
-  ]) {
-    await button(page, `${verb} claims/${item}`).click();
+  for (const item of ["parse-annual-report", "fetch-patents", "list-vendors"]) {
+    await button(page, `Retry claims/${item}`).click();
     await confirm(page, `claims/${item}.`);
     assert.equal(await board.status(item), "ready");
   }
@@ -184,12 +136,17 @@ test("a bulk action covers all pages of the filter, and only the count that was 
   await button(page, "Retry all delayed").click();
   await see(page, "Retry 60 delayed items?");
   await board.post(["gpu-late"], delayed);
-  await confirm(page, "nothing was changed");
-  await button(page, "Close").click();
-  await button(page, "Retry all delayed").click();
-  await confirm(page, "Ended the delay of 61");
+  await page.getByLabel("Note").fill("the GPUs are back");
+  await page.click("dialog .primary");
+  await see(page, "now matches 61 items, not 60");
+  assert.equal(await board.status("gpu-0"), "delayed");
+  await confirm(page, "Retried 61 delayed items");
+  await go(page, "bulk/items?text=late");
+  await see(page, "Retried by alice: the GPUs are back");
   assert.partialDeepStrictEqual((await board.call("counts")).queues, [{ ready: 61, delayed: 1 }]);
 });
+
+steeringTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");
@@ -204,7 +161,12 @@ test("a token from Connect has only its role, and a key scope still has screens"
   await eventually(() => assert.match(String(execSync(script, { stdio: "pipe" })), /compare-pricing.*carol/s));
   assert.doesNotMatch(readFileSync(".mcp.json", "utf8"), /admin\.token/);
   const page = await open(t, origin, token);
-  for (const name of ["Release claims/compare-pricing", "Unpark claims/parse-annual-report", "Settle market"]) {
+  for (const name of [
+    "Release claims/compare-pricing",
+    "Retry claims/parse-annual-report",
+    "Cancel claims/compare-pricing",
+    "Settle market",
+  ]) {
     assert.ok(await button(page, name).isDisabled(), name);
   }
   for (const screen of CONTENT) await go(page, `research/${screen}`);
@@ -218,6 +180,10 @@ test("a token from Connect has only its role, and a key scope still has screens"
     await go(scoped, `research/${screen}`);
     await see(scoped, "claims/parse-annual-report");
     assert.doesNotMatch(await scoped.innerText("main"), /compare-pricing/);
+  }
+  for (const screen of ["queues", "failures", "workers"]) {
+    await go(scoped, `research/${screen}`);
+    await see(scoped, screen === "queues" ? "1 parked" : "protected by a password");
   }
   await go(scoped, "research/items");
   await scoped.getByLabel("Key pattern").fill("**");

@@ -1,21 +1,16 @@
-// Takes the README's picture of a real cluster, on which scripted agents work for a minute.
+// Takes the README's picture of a real cluster, on which scripted agents work for a minute and a half.
 import { setTimeout } from "node:timers/promises";
-import { numbered, researchBoard } from "./boards.ts";
+import { evaluationBoard } from "./evaluation.ts";
 import { openTab, operator, origin, shutDown } from "./harness.ts";
 
-const board = await researchBoard("research");
-const pages = numbered("page", 250);
-await board.post(pages);
-const { page } = await openTab(`${origin}/ui/#/research/now`, operator, { viewport: { width: 1280, height: 806 }, deviceScaleFactor: 1.5 });
-const hold = async (item: string, agent: string, ttl: number) => {
-  await board.post([item]);
-  await board.claim(item, agent, ttl);
-};
-await hold("crawl-vendor-docs", "scout-3", 90_000);
-for (let end = Date.now() + 60_000, i = 0; Date.now() < end; i++) {
-  await Promise.all([board.finish(pages[i], "scout-1", "complete", {}), setTimeout(340 + 140 * Math.sin(i / 11))]);
-  if (i === 70) await board.post(numbered("filing", 50));
-  if (i === 90) await hold("summarise-interviews", "writer", 120_000);
-}
+const work = await evaluationBoard("evaluation");
+const working = work(100_000);
+await setTimeout(90_000);
+const { page } = await openTab(`${origin}/ui/#/evaluation/now`, operator, {
+  viewport: { width: 1360, height: 1020 },
+  deviceScaleFactor: 1.5,
+});
+await page.waitForSelector("main:has(.plot):not(:has([aria-busy]))");
 await page.screenshot({ path: "dashboard.png" });
+await working;
 await shutDown();

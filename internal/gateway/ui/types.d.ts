@@ -2,8 +2,49 @@
 
 type Params = Record<string, string | number | boolean | string[] | undefined>;
 type Me = { principal: string; roles: string[]; boards?: string[]; keys?: string[] };
-type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "done";
-type Queue = Record<Status, number> & { pattern: string };
+type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "cancelled" | "done";
+type Queue = Partial<Record<Status, number>> & { pattern: string };
+type Rate = { count: number; per_ms: number };
+type Rule = {
+  pattern: string;
+  paused: boolean;
+  max_running?: number;
+  rate?: Rate;
+  open: boolean;
+  running: number;
+  recent_grants?: number;
+  holds_back?: string;
+  author: string;
+  reason?: string;
+  changed_at: string;
+  counts?: Queue;
+};
+type Forecast = {
+  pattern: string;
+  left: number;
+  per_second: number;
+  time_left_ms?: number;
+  unknown?: string;
+  rule?: string;
+  open?: boolean;
+};
+type Steered = { changed: number; dependents?: number; held?: number; forbidden?: number; skipped?: number };
+type Retried = { by: string; note?: string; result_ref?: string; worker?: string };
+type Preview = { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
+type FailureGroup = { id: string; reason: string; count: number; parked: number; example: { key: string; reason: string }; time?: string };
+type GraphNode = { key: string; level: number; status?: string; counts?: Queue; more_prerequisites?: number; more_dependents?: number };
+type Graph = { nodes: GraphNode[]; edges: { from: string; to: string; kind: string }[] };
+type WorkerRow = {
+  name: string;
+  held: number;
+  waiting: number;
+  done: number;
+  failed: number;
+  per_second: number;
+  last_seen?: string;
+  last_error?: Preview & { key: string; time: string };
+};
+type Step = { time: string; span_ms: number; posted: number; done: number; failed: number; waiting: number; held: number };
 type Counts = {
   rev: number;
   incarnation: string;
@@ -11,7 +52,6 @@ type Counts = {
   closed: boolean;
   bytes: number;
   max_bytes: number;
-  completes: number;
   without: string[];
   queues: Queue[];
 };
@@ -34,8 +74,26 @@ type Claim = {
   unmet_needs?: number;
   result_ref?: string;
   previous?: Attempt[];
+  for?: string;
+  after?: string[];
+  blocked_by?: string[];
+  retried?: Retried;
+  held_back?: string;
+  rule?: string;
+  time_limit_ms?: number;
 };
-type Match = { key: string; version?: number; author?: string; time?: string; summary?: string; claim?: Claim; stalled?: boolean };
+type Match = {
+  key: string;
+  version?: number;
+  author?: string;
+  time?: string;
+  summary?: string;
+  claim?: Claim;
+  stalled?: boolean;
+  input?: Preview;
+  result?: Preview;
+  value?: Preview;
+};
 type Matches = { matches: Match[]; total: number; next?: string };
 type Mark = { invalidated?: { by: string; reason?: string }; rests_on_invalidated?: string[] };
 type Version = Mark & { version: number; value?: unknown; author: string; time: string; deleted?: boolean; cites?: string[] };
@@ -53,6 +111,9 @@ type BoardEvent = {
   holder?: string;
   reason?: string;
   code?: string;
+  to?: string;
+  /** The dashboard adds this to a failure. */
+  error?: string;
 };
 type Phase = {
   id: string;
@@ -110,12 +171,27 @@ type Cluster = {
 
 // The dashboard's own types.
 
-type Sample = { time: number; depth: number; completes: number };
+/** A namespace or the pattern of a rule. */
+type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
+type Filter = { status?: string; pattern?: string; text?: string; holder?: string; failure?: string };
+/** What an action is about: one item, or all that a filter matches. `group` is the reason of the filter's failure group. */
+type Target = { match: Match; filter?: undefined } | { match?: undefined; filter: Filter; group?: string };
 type Get = <T>(path: string, params?: Params) => Promise<T>;
 type Loaded<T> = { data?: T; error?: import("./static/api.js").Problem };
 type Column<T> = [heading: string, cell: (row: T) => unknown, className?: string];
-/** What the user is asked to confirm. `run` does it and returns the message to show. */
-type Question = { title: string; body: unknown; verb: string; run?: (form: FormData) => Promise<string> };
+/** What the user is asked to confirm. */
+type Question = {
+  title: string;
+  body: unknown;
+  verb: string;
+  /** Does it, and returns the message to show or what the dialog shows next. */
+  run?: (form: FormData) => Promise<string | Question>;
+  /** Stands for a follow-up question if the user has closed the dialog meanwhile. */
+  brief?: string;
+  /** The user can answer a conflict by changing what they typed. */
+  correctable?: boolean;
+  danger?: boolean;
+};
 type Session = {
   board: string;
   params: Record<string, string>;
@@ -124,7 +200,6 @@ type Session = {
   me?: Me;
   counts?: Counts;
   cluster?: Cluster;
-  samples: Sample[];
   offline: boolean;
   ask: (question: Question) => void;
 };

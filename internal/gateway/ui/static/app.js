@@ -3,18 +3,20 @@ import { switchToken, token } from "./api.js";
 import { Dialog } from "./dialog.js";
 import { visible } from "./format.js";
 import { SessionContext, useLive, useSession, useWindowEvent } from "./live.js";
-import { recordSample } from "./plots.js";
 import { currentRoute, href } from "./route.js";
 import { ClusterScreen } from "./screens/cluster.js";
 import { Connect } from "./screens/connect.js";
 import { Events } from "./screens/events.js";
+import { Failures } from "./screens/failures.js";
 import { Files } from "./screens/files.js";
 import { Item } from "./screens/item.js";
 import { Items } from "./screens/items.js";
 import { Login } from "./screens/login.js";
 import { Now } from "./screens/now.js";
 import { Phases } from "./screens/phases.js";
+import { Queues } from "./screens/queues.js";
 import { Transcript } from "./screens/transcript.js";
+import { Workers } from "./screens/workers.js";
 import { useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { h, render } from "./third_party/preact.js";
 import { empty, html, problem, select } from "./widgets.js";
@@ -24,6 +26,9 @@ const SCREENS = [
   { title: "Now", view: Now, icon: "M2 10h4l2-6 4 12 2-6h4" },
   { title: "Items", view: Items, icon: "M7 5h10M7 10h10M7 15h10M3 5h.1M3 10h.1M3 15h.1" },
   { title: "Item", view: Item },
+  { title: "Queues", view: Queues, feature: "lease", icon: "M3 6h8M15 6h2M3 14h2M9 14h8M13 4a2 2 0 1 0 .01 0M7 12a2 2 0 1 0 .01 0" },
+  { title: "Failures", view: Failures, feature: "lease", icon: "M10 3l8 14H2zM10 8v4M10 14.5h.1" },
+  { title: "Workers", view: Workers, feature: "lease", icon: "M10 3a3 3 0 1 0 .01 0M4 17a6 5 0 0 1 12 0" },
   { title: "Events", view: Events, icon: "M10 3a7 7 0 1 0 .01 0M10 6v4l3 2" },
   { title: "Phases", view: Phases, feature: "phase", icon: "M2 8h5v4H2zM13 3h5v4h-5zM13 13h5v4h-5zM7 10h3M13 5h-3v10h3" },
   { title: "Transcript", view: Transcript, feature: "transcript", icon: "M3 4h14v10H9l-4 3v-3H3z" },
@@ -44,7 +49,9 @@ const focusHeading = () => document.querySelector("h1")?.focus();
 /** @param {{screen: string}} props */
 function Sidebar({ screen }) {
   const { board, cluster, counts, me, scope } = useSession();
-  const menu = SCREENS.filter(({ icon, feature }) => icon && !(feature && (scope || counts?.without.includes(feature))));
+  /** @param {string} feature */
+  const lacks = (feature) => counts?.without.includes(feature) || (scope && feature !== "lease");
+  const menu = SCREENS.filter(({ icon, feature }) => icon && !(feature && lacks(feature)));
   const current = screen === "item" ? "items" : screen;
   return html`<header class="sidebar">
     <button class="skip" onClick=${focusHeading}>Skip to the content</button>
@@ -75,13 +82,6 @@ function outage(error, last) {
     <span>${last && `You see the board as of ${new Date(last.time).toLocaleTimeString()}. `}The page keeps trying. ${advice}</span></p>`;
 }
 
-/** @param {Get} get */
-async function loadPulse(get) {
-  /** @type {Counts} */
-  const counts = await get("counts");
-  return { counts, samples: recordSample(counts) };
-}
-
 /** @param {{onRefused: (reason: string) => void}} props */
 function Dashboard({ onRefused }) {
   const navigations = useWindowEvent("hashchange");
@@ -92,7 +92,8 @@ function Dashboard({ onRefused }) {
   const { data: me, error: meError } = useLive((get) => get("/whoami"), [], { on: "once" });
   /** @type {Loaded<Cluster>} */
   const cluster = useLive((get) => get("/cluster"), [], { everyMs: 2000 });
-  const { data: pulse, error } = useLive(loadPulse, []);
+  /** @type {Loaded<Counts>} */
+  const { data: counts, error } = useLive((get) => get("counts"), []);
   const { view, title = "Not found" } = SCREENS.find(({ name }) => name === screen) ?? {};
   const heading = (screen === "item" && visible(params.key)) || title;
   const shownHeading = useRef(heading);
@@ -119,10 +120,10 @@ function Dashboard({ onRefused }) {
 
   const scope = me?.keys && (params.scope ?? me.keys[0]);
   /** @type {Session} */
-  const session = { board, params, scope, me, cluster: cluster.data, samples: [], ...pulse, offline: Boolean(error), ask };
+  const session = { board, params, scope, me, cluster: cluster.data, counts, offline: Boolean(error), ask };
   // A screen starts afresh on a replaced board, except the one that may be showing a new token.
-  const key = screen === "connect" ? board : `${board} ${pulse?.counts.incarnation}`;
-  const ready = screen === "cluster" ? cluster.data : pulse && me;
+  const key = screen === "connect" ? board : `${board} ${counts?.incarnation}`;
+  const ready = screen === "cluster" ? cluster.data : counts && me;
   const trouble = error ?? meError ?? (screen === "cluster" ? cluster.error : undefined);
   /** @param {string} [outcome] */
   const closeDialog = (outcome) => {
@@ -134,13 +135,13 @@ function Dashboard({ onRefused }) {
     <main class=${error && (screen !== "cluster" || cluster.error) ? "outdated" : ""}>
       <header>
         <h1 tabindex="-1">${heading}</h1>
-        ${pulse && html`<span class="badge ${error ? "bad" : "good"}">${error ? "Not live" : "Live"}</span>`}
+        ${counts && html`<span class="badge ${error ? "bad" : "good"}">${error ? "Not live" : "Live"}</span>`}
       </header>
-      ${trouble && outage(trouble, pulse?.counts)}
-      ${pulse?.counts.closed && html`<p class="notice warn">This board is closed. You can read it, but not change it.</p>`}
+      ${trouble && outage(trouble, counts)}
+      ${counts?.closed && html`<p class="notice warn">This board is closed. You can read it, but not change it.</p>`}
       ${!view && empty("There is no such screen. Choose one from the menu.")}
       ${view && ready ? h(view, { key }) : !trouble && view && html`<p class="empty" aria-busy="true">Loading…</p>`}
-      <p class="toast" role="status">${message}</p>
+      <p class="toast" role="status">${visible(message)}</p>
     </main>
     ${question && h(Dialog, { key: question.title, question, onClose: closeDialog })}
   <//>`;

@@ -1,101 +1,9 @@
-// How an item's state is shown, and the action that moves it on.
-import { post } from "./api.js";
-import { Action } from "./dialog.js";
-import { duration, plural, visible } from "./format.js";
+// How an item's state is shown.
+import { itemActions } from "./actions/buttons.js";
+import { duration, exactDuration, plural, visible } from "./format.js";
+import { lastLine, previewOf } from "./previews.js";
 import { href } from "./route.js";
-import { h } from "./third_party/preact.js";
-import { age, badge, facts, html, refLink } from "./widgets.js";
-
-const MANAGERS = ["operator", "orchestrator", "supervisor"];
-const ACTIONS = [
-  {
-    statuses: ["held", "stalled"],
-    route: "release",
-    verb: "Release",
-    past: "Released",
-    roles: ["operator"],
-    effect:
-      "The holder loses its lease, and the board refuses its later writes. raftboard work stops its command, but other workers may keep running.",
-  },
-  {
-    statuses: ["parked"],
-    route: "unpark",
-    verb: "Unpark",
-    past: "Unparked",
-    roles: MANAGERS,
-    effect: "An unparked item goes to the end of the queue with all its attempts.",
-  },
-  {
-    statuses: ["delayed"],
-    route: "retry",
-    verb: "Retry",
-    past: "Ended the delay of",
-    roles: MANAGERS,
-    effect: "The delay ends now. Earlier attempts still count.",
-  },
-  {
-    statuses: ["done"],
-    route: "reopen",
-    verb: "Reopen",
-    past: "Reopened",
-    roles: ["operator", "orchestrator"],
-    effect: "The work will be done again, and waiting items that need it are blocked until then.",
-  },
-];
-
-/** @param {string} status */
-const actionFor = (status) => ACTIONS.find((action) => action.statuses.includes(status));
-
-/** @param {typeof ACTIONS[0]} action @param {Session} session @param {string} subject @param {Params} shown @param {object} request @returns {Question} */
-const confirmation = (action, session, subject, shown, request) => ({
-  title: `${action.verb} ${subject}?`,
-  verb: action.verb,
-  body: html`<p>${action.effect}</p>${facts({ Board: session.board, ...shown })}
-    ${action.route === "release" && html`<label>Reason, for the next worker<input name="reason" /></label>`}`,
-  run: async (form) => {
-    const { skipped } = await post(session, `items/${action.route}`, { ...request, reason: form.get("reason") || undefined });
-    return `${action.past} ${subject}${skipped ? `, except ${skipped} whose state did not allow it` : ""}.`;
-  },
-});
-
-/** @param {Match} match */
-export function itemAction({ key, claim }) {
-  const action = claim && actionFor(claim.status);
-  return (
-    action &&
-    h(Action, {
-      label: action.verb,
-      subject: key,
-      roles: action.roles,
-      question: (session) =>
-        confirmation(
-          action,
-          session,
-          key,
-          { Holder: claim.holder, Generation: claim.generation },
-          { key, if_generation: claim.generation },
-        ),
-    })
-  );
-}
-
-/** Acts on all that a filter matches, on every page. @param {Record<string, string | undefined>} filter */
-export function bulkAction({ status = "", pattern, text, holder }) {
-  const action = actionFor(status);
-  const request = { pattern: pattern || "**", text, holder, stalled: status === "stalled" || undefined };
-  return (
-    action &&
-    h(Action, {
-      label: `${action.verb} all ${status}`,
-      roles: action.roles,
-      question: async (session) => {
-        const { count } = await post(session, `items/${action.route}`, { ...request, dry_run: true });
-        const shown = { Keys: request.pattern, Text: text, Holder: holder };
-        return confirmation(action, session, plural(count, `${status} item`), shown, { ...request, expect: count });
-      },
-    })
-  );
-}
+import { age, badge, html, refLink } from "./widgets.js";
 
 /** @param {Match} match */
 export const statusBadge = ({ claim, stalled }) => claim && badge(stalled ? "stalled" : claim.status);
@@ -111,33 +19,68 @@ export const leaseLeft = ({ claim, stalled }) =>
   <progress aria-hidden="true" max=${claim.ttl_ms} value=${claim.expires_in_ms} />${duration(claim.expires_in_ms ?? 0)}</span>`;
 
 /** A parked item's own reason repeats its attempts, so this prefers the worker's words. @param {Claim} [claim] */
-export const reasonOf = (claim) => visible((claim?.status === "parked" && claim.previous?.[0].reason) || claim?.reason);
+export function reasonOf(claim) {
+  if (claim?.status === "cancelled") return visible(claim.reason);
+  return lastLine((claim?.status === "parked" && claim.previous?.[0].reason) || claim?.reason);
+}
+
+/** @type {Record<string, string>} */
+const HELD_BACK = { paused: "is paused", running_limit: "is at its running limit", rate_limit: "is at its rate limit" };
+
+/** Says which rule keeps a ready item from starting. @param {Claim} [claim] */
+export const heldBack = (claim) =>
+  claim?.held_back && html`<a class="key" href=${href("queues")}>${claim.rule}</a> ${HELD_BACK[claim.held_back] ?? claim.held_back}`;
+
+/** @param {Claim} claim */
+function waitsFor({ unmet_needs, blocked_by, after }) {
+  const [first, ...more] = blocked_by ?? after ?? [];
+  if (unmet_needs || !first) return `Waits for ${plural(unmet_needs ?? 0, "item")}`;
+  return `Runs after ${first}${more.length ? ` and ${more.length} more` : ""}`;
+}
 
 /** @param {Match} match */
-function details(match) {
+function state(match) {
   const { claim } = match;
-  const reason = reasonOf(claim) && `: ${reasonOf(claim)}`;
+  const reason = reasonOf(claim) && html`: <bdi>${reasonOf(claim)}</bdi>`;
   switch (claim?.status) {
     case "held":
-      return html`Held by ${holderLink(match)} for ${age(claim.acquired_at, "")}${match.stalled && ", not renewed"}. The lease ends in ${duration(claim.expires_in_ms ?? 0)}.`;
+      return html`Held by ${holderLink(match)} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && ", not renewed"}. The lease ends in ${duration(claim.expires_in_ms ?? 0)}.`;
     case "parked":
       return html`After ${plural(claim.attempts, "attempt")}${reason}`;
+    case "cancelled":
+      return reasonOf(claim).replace(/^c/, "C");
     case "delayed":
       return html`Ready in ${duration(claim.free_in_ms ?? 0)}${reason}`;
     case "blocked":
-      return `Waits for ${plural(claim.unmet_needs ?? 0, "item")}`;
+      return waitsFor(claim);
     case "done":
-      return html`Completed by ${holderLink(match)} ${age(claim.ended_at)}`;
+      return previewOf(match.result);
   }
-  if (claim?.ended_by === "reopened" || claim?.ended_by === "forced") return html`Put back into the queue${reason}`;
+  if (claim?.held_back) return html`Held back: ${heldBack(claim)}`;
+  if (claim?.ended_by === "reopened" || claim?.ended_by === "forced") return html`Put back into the queue${!claim.retried && reason}`;
+  if (claim?.ended_by === "time_limit") return "Last attempt exceeded its time limit";
   if (claim?.ended_by) return html`Last attempt ${claim.ended_by.replace("_", " ")}${reason}`;
   return visible(match.summary) || html`Written by ${match.author} ${age(match.time)}`;
 }
 
+/** @param {Match} match */
+function details(match) {
+  const { status, retried, ended_at, for: assignee } = match.claim ?? {};
+  const notes = [
+    status === "done" && html`Completed by ${holderLink(match)} ${age(ended_at)}`,
+    status !== "done" && assignee && html`Assigned to <bdi>${assignee}</bdi>`,
+    retried && html`Retried by ${retried.by}${retried.note && html`: <bdi>${visible(retried.note)}</bdi>`}`,
+  ];
+  return html`<span class="clamp">${state(match)}</span>${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;
+}
+
+/** A key may be a hash, so its input stands below it. @param {Match} match */
+export const keyAndInput = (match) => html`${refLink(match.key)}<span class="clamp">${previewOf(match.input ?? match.value)}</span>`;
+
 /** @type {Column<Match>[]} */
 export const ITEM_COLUMNS = [
   ["Status", statusBadge, "status"],
-  ["Key", (match) => refLink(match.key), "name"],
-  ["Details", (match) => html`<span class="clamp">${details(match)}</span>`, "text"],
-  ["Action", itemAction, "action"],
+  ["Key and input", keyAndInput, "item"],
+  ["Result or state", details, "text"],
+  ["Action", itemActions, "action"],
 ];

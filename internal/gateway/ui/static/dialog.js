@@ -1,11 +1,13 @@
 // Every change goes through one dialog. It keeps what the user saw when they clicked, while the screen behind it moves on.
 import { asProblem } from "./api.js";
+import { visible } from "./format.js";
 import { refreshAll, useSession } from "./live.js";
 import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { html, problem, submitting } from "./widgets.js";
 
 /** @param {{question: Question, onClose: (message?: string) => void}} props */
-export function Dialog({ question: { title, body, verb, run }, onClose }) {
+export function Dialog({ question: first, onClose }) {
+  const [{ title, body, verb, run, correctable, danger }, setQuestion] = useState(first);
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
   useLayoutEffect(() => dialog.current?.showModal(), []);
@@ -13,39 +15,51 @@ export function Dialog({ question: { title, body, verb, run }, onClose }) {
     if (busy) return; // the button stays enabled, or it would lose the focus
     setState({ busy: true });
     try {
-      const message = await run?.(form);
-      dialog.current?.close();
-      onClose(message);
+      const outcome = await run?.(form);
+      if (typeof outcome !== "object") {
+        dialog.current?.close();
+        onClose(outcome);
+      } else if (dialog.current) {
+        setQuestion(outcome);
+        setState({});
+      } else onClose(outcome.brief); // the user did not wait
     } catch (caught) {
       setState({ error: asProblem(caught) });
       if (!dialog.current) onClose(`${verb} failed: ${asProblem(caught).message}`); // the user did not wait
     }
     refreshAll();
   });
-  const outdated = error?.status === 409 || error?.status === 410;
+  const outdated = error?.status === 410 || (error?.status === 409 && !correctable);
+  // The button that had the focus may be gone.
+  useLayoutEffect(() => {
+    if (!dialog.current?.contains(document.activeElement)) dialog.current?.querySelector("button")?.focus();
+  }, [run, outdated]);
   return html`<dialog ref=${dialog} aria-labelledby="question" onClose=${() => onClose()}><form onSubmit=${confirm}>
-    <h2 id="question">${title}</h2>
+    <h2 id="question">${visible(title)}</h2>
     ${body}
     ${
       outdated
         ? html`<p class="notice warn" role="alert"><b>The board's present state does not allow this. Close this dialog and look again.</b>
-      <span>${error.message}</span></p>`
+      <span>${visible(error.message)}</span></p>`
         : error && problem(error)
     }
     <footer>
-      <button type="button" onClick=${() => dialog.current?.close()}>${run && !busy && !outdated ? "Cancel" : "Close"}</button>
-      ${run && !outdated && html`<button class="primary" aria-disabled=${Boolean(busy)}>${busy ? "Working…" : verb}</button>`}
+      <button type="button" onClick=${() => dialog.current?.close()}>Close</button>
+      ${run && !outdated && html`<button class="primary ${danger ? "danger" : ""}" aria-disabled=${Boolean(busy)}>${busy ? "Working…" : verb}</button>`}
     </footer>
   </form></dialog>`;
 }
 
+/** @param {Session} session @param {string[]} roles */
+export const hasRole = ({ me }, roles) => roles.some((role) => me?.roles.includes(role));
+
 /**
  * A button that asks for confirmation. Without one of the roles it explains that instead. The node checks them too.
- * @param {{label: string, subject?: string, roles: string[], question: (session: Session) => Question | Promise<Question>}} props
+ * @param {{label: string, subject?: string, roles: string[], quiet?: boolean, question: (session: Session) => Question | Promise<Question>}} props
  */
-export function Action({ label, subject = "", roles, question }) {
+export function Action({ label, subject = "", roles, quiet, question }) {
   const session = useSession();
-  const allowed = roles.some((role) => session.me?.roles.includes(role));
+  const allowed = hasRole(session, roles);
   const refusal = allowed ? undefined : `This needs a token with the role ${roles.join(" or ")}.`;
   const open = async () => {
     try {
@@ -54,6 +68,6 @@ export function Action({ label, subject = "", roles, question }) {
       session.ask({ title: label, verb: label, body: problem(asProblem(error)) });
     }
   };
-  return html`<button type="button" aria-label=${`${label} ${subject}`.trim()} title=${refusal}
+  return html`<button type="button" class=${quiet ? "quiet" : undefined} aria-label=${`${label} ${subject}`.trim()} title=${refusal}
     aria-disabled=${!allowed} disabled=${session.offline} onClick=${open}>${label}</button>`;
 }

@@ -1,10 +1,12 @@
 // The newest events of a filter. The API reads forwards, so this looks back through windows of revisions.
 import { asProblem } from "./api.js";
 import { visible } from "./format.js";
+import { lastLine } from "./previews.js";
 
 const PAGE = 100;
+const LOOKUPS_AT_ONCE = 10;
 
-const items = "post claim reclaim release force_release lease_expired complete fail reopen park unpark".split(" ");
+const items = "post claim reclaim release force_release lease_expired complete fail reopen park unpark cancel edit queue_set".split(" ");
 const writes = "set append delete invalidate persistent_conflict".split(" ");
 const phases = [
   ..."define lock unlock write complete reopen escalate resolve".split(" ").map((kind) => `phase_${kind}`),
@@ -19,6 +21,7 @@ export const KINDS = {
   "": [...items, ...writes, ...phases, ...messages, ...files, ...board],
   failures: "fail park lease_expired force_release persistent_conflict phase_escalate".split(" "),
   items,
+  steering: "cancel edit unpark reopen force_release queue_set".split(" "),
   writes,
   phases,
   messages,
@@ -77,13 +80,35 @@ export async function readTail(get, filter, head, previous) {
 }
 
 /** @param {BoardEvent} e */
+const lacksError = (e) => (e.kind === "fail" || e.kind === "park") && e.error === undefined;
+
+/**
+ * Adds the error text to failures. Events do not hold it, so it comes from the attempts that each item still keeps.
+ * @param {Get} get @param {Tail} tail @returns {Promise<Tail>}
+ */
+export async function withErrors(get, tail) {
+  const keys = [...new Set(tail.events.filter(lacksError).map((e) => e.key))];
+  /** @type {Map<string, Attempt[] | undefined>} */
+  const attempts = new Map();
+  while (keys.length) {
+    /** @type {Matches[]} */
+    const pages = await Promise.all(keys.splice(0, LOOKUPS_AT_ONCE).map((pattern) => get("search", { pattern })));
+    for (const { key, claim } of pages.flatMap((page) => page.matches)) attempts.set(key, claim?.previous);
+  }
+  /** @param {BoardEvent} e */
+  const errorOf = (e) => attempts.get(e.key ?? "")?.find((a) => a.generation === e.generation)?.reason ?? "";
+  return { ...tail, events: tail.events.map((e) => (lacksError(e) ? { ...e, error: errorOf(e) } : e)) };
+}
+
+/** @param {BoardEvent} e */
 export const eventDetails = (e) =>
   [
+    e.error ? lastLine(e.error) : visible(e.reason),
+    e.kind === "edit" && e.to && `for ${e.to}`,
     e.version && `version ${e.version}`,
     e.generation && `generation ${e.generation}`,
     e.holder && e.holder !== e.author && `of ${e.holder}`,
     e.code,
-    visible(e.reason),
   ]
     .filter(Boolean)
     .join(" · ");

@@ -14,6 +14,24 @@ export function duration(ms) {
   return m ? `${m}m ${s % 60}s` : `${s}s`;
 }
 
+/** The units in which a person types a time, largest first. */
+export const UNITS_MS = { d: 86400000, h: 3600000, m: 60000, s: 1000, ms: 1 };
+
+/** A setting such as 90s, which must not be rounded. @param {number} ms */
+export function exactDuration(ms) {
+  const [unit, size] = Object.entries(UNITS_MS).find(([, size]) => ms % size === 0) ?? ["ms", 1];
+  return `${ms / size}${unit}`;
+}
+
+/** @param {Rate} rate */
+export const rateText = ({ count, per_ms }) => `${count}/${exactDuration(per_ms).replace(/^1(?=\D)/, "")}`;
+
+/** A measured rate, in the smallest unit that does not round it to nothing. @param {number} perSecond */
+export function pace(perSecond) {
+  if (perSecond >= 1 || !perSecond) return `${number(perSecond)} / s`;
+  return perSecond >= 1 / 60 ? `${number(perSecond * 60)} / min` : `${number(perSecond * 3600)} / h`;
+}
+
 /** @param {number} n */
 export function bytes(n) {
   const power = Math.min(4, Math.floor(Math.log2(n || 1) / 10));
@@ -22,14 +40,18 @@ export function bytes(n) {
 
 const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u2060-\u2064\ufeff\u{e0000}-\u{e007f}]/gu;
 
-/** Spells out the characters that would hide or reorder an agent's text. @param {string} text */
-export const visible = (text = "") => text.replace(INVISIBLE, (c) => `\\u{${c.codePointAt(0)?.toString(16)}}`);
+// No script stacks this many marks on a letter. A browser draws them over the lines above and below.
+const STACKED = /(?<=\p{M}{2})\p{M}{7,}/gu;
+
+/** Spells out the characters that would hide, cover or reorder an agent's text. @param {string} text */
+export const visible = (text = "") =>
+  text.replace(INVISIBLE, (c) => `\\u{${c.codePointAt(0)?.toString(16)}}`).replace(STACKED, (marks) => `[+${[...marks].length} marks]`);
+
+/** @param {string} text */
+const escaped = (text) => text.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** Spells them out with JSON's own escapes, so that the text still parses to the same value. @param {unknown} value */
-export const visibleJSON = (value) =>
-  JSON.stringify(value, null, 2).replace(INVISIBLE, (c) =>
-    c.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
-  );
+export const visibleJSON = (value) => JSON.stringify(value, null, 2).replace(INVISIBLE, escaped).replace(STACKED, escaped);
 
 /** @param {unknown} value */
 export const valueText = (value) => (typeof value === "string" || value === undefined ? visible(value) : visibleJSON(value));

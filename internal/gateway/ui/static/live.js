@@ -7,6 +7,9 @@ import { createContext } from "./third_party/preact.js";
 export const SessionContext = createContext(/** @type {Session} */ ({}));
 export const useSession = () => useContext(SessionContext);
 
+/** Whether the cluster can cancel, edit and assign items, and keep queue rules. @param {Session} session */
+export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
+
 /** @param {number} ms */
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -1,7 +1,7 @@
 // The parts that screens are made of.
 import { duration, valueText, visible } from "./format.js";
 import { useSession } from "./live.js";
-import { hrefOfRef, hrefWith } from "./route.js";
+import { href, hrefOfRef, hrefWith } from "./route.js";
 import { useState } from "./third_party/hooks.js";
 import htm from "./third_party/htm.js";
 import { h } from "./third_party/preact.js";
@@ -10,9 +10,11 @@ export const html = htm.bind(h);
 
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader",
-  busy: "held claim reclaim in_progress phase_lock",
-  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded",
-  bad: "parked park fail failed conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected",
+  busy: "held working open claim reclaim in_progress phase_lock",
+  warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused",
+  bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected",
+  pending: "blocked",
+  withdrawn: "cancelled cancel",
 });
 
 /** @param {string} word */
@@ -23,6 +25,12 @@ export const badge = (word) => html`<span class="badge ${toneOf(word)}">${word.r
 
 /** @param {string} [ref] */
 export const refLink = (ref) => ref && html`<a class="key" href=${hrefOfRef(ref)}>${visible(ref)}</a>`;
+
+/** Links to the item of a key, or to the items of a pattern. @param {string} name */
+export const hrefOfItems = (name) => (name.includes("*") ? href("items", { pattern: name }) : href("item", { key: name }));
+
+/** @param {string} name */
+export const itemsLink = (name) => html`<a class="key" href=${hrefOfItems(name)}>${visible(name)}</a>`;
 
 /** @param {string[]} [refs] */
 export const refLinks = (refs) => refs?.map((ref) => html`<div>${refLink(ref)}</div>`);

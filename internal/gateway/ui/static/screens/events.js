@@ -1,7 +1,7 @@
-import { eventDetails, KINDS, readTail } from "../feed.js";
+import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
 import { useLive, useSession } from "../live.js";
 import { hrefWith } from "../route.js";
-import { age, badge, card, empty, filters, html, pager, refLink, show, table, tabs } from "../widgets.js";
+import { age, badge, card, empty, filters, html, itemsLink, pager, refLink, show, table, tabs } from "../widgets.js";
 
 export function Events() {
   const { params, scope, counts } = useSession();
@@ -9,7 +9,9 @@ export function Events() {
   const filter = { pattern, kind: KINDS[kind] ?? kind };
   const head = Math.min(counts?.rev ?? 0, (Number(before) || Infinity) - 1);
   /** @type {Loaded<import("../feed.js").Tail>} */
-  const tail = useLive((get, previous) => readTail(get, filter, head, previous), [filter, before], { on: head });
+  const tail = useLive(async (get, previous) => withErrors(get, await readTail(get, filter, head, previous)), [filter, before], {
+    on: head,
+  });
   return html`
     ${filters([["pattern", "Key pattern", scope ?? "results/**"]])}
     ${tabs("kind", Object.keys(KINDS), kind, "all changes")}
@@ -22,7 +24,7 @@ export function Events() {
             (e) => `${e.rev}.${e.sub}`,
             [
               ["Event", (e) => badge(e.kind), "status"],
-              ["Key", (e) => refLink(e.key), "name"],
+              ["Key", (e) => (e.kind === "queue_set" ? itemsLink(e.key ?? "") : refLink(e.key)), "name"],
               ["By", (e) => e.author],
               ["Details", (e) => html`<span class="clamp">${eventDetails(e)}</span>`, "text"],
               ["When", (e) => age(e.time), "number"],

@@ -1,16 +1,36 @@
-import { holderLink, itemAction, leaseLeft, reasonOf, statusBadge } from "../claims.js";
-import { eventDetails, KINDS, readTail } from "../feed.js";
-import { visible } from "../format.js";
+import { itemActions } from "../actions/buttons.js";
+import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claims.js";
+import { Dependencies } from "../dependencies.js";
+import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
+import { duration, exactDuration, number, visible } from "../format.js";
 import { useChanges, useLive, useSession } from "../live.js";
+import { unfolded } from "../previews.js";
 import { href } from "../route.js";
-import { age, badge, card, empty, facts, html, pager, refLink, refLinks, show, table, toneOf, valueBlock, warnings } from "../widgets.js";
+import { h } from "../third_party/preact.js";
+import {
+  age,
+  badge,
+  card,
+  empty,
+  facts,
+  html,
+  itemsLink,
+  pager,
+  refLink,
+  refLinks,
+  show,
+  table,
+  toneOf,
+  valueBlock,
+  warnings,
+} from "../widgets.js";
 
 /** @param {Why[]} rows */
 export const whyList = (rows) =>
   rows.map(
     (row) => html`<article>
-  <header>${badge(row.what)}<b>${row.who}</b><span>${visible(row.about)}</span></header>
-  ${row.command && html`<code>${row.command}</code>`}
+  <header>${badge(row.what)}<b>${visible(row.who)}</b><span>${visible(row.about)}</span></header>
+  ${row.command && html`<code>${visible(row.command)}</code>`}
 </article>`,
   );
 
@@ -19,35 +39,58 @@ async function loadState(get, key) {
   /** @type {[{rows: Why[]}, Matches]} */
   const [why, found] = await Promise.all([get(`why/${key}`), get("search", { pattern: key })]);
   let match = found.matches.at(0);
-  if (!match && why.rows.some((row) => ["held", "parked", "done"].includes(row.what))) {
+  if (!match && why.rows.some((row) => ["held", "parked", "cancelled", "done"].includes(row.what))) {
     // A key can be claimed without ever having a value.
     /** @type {{claims: Claim[]}} */
-    const { claims } = await get("claims", { pattern: key, state: ["held", "parked", "done"] });
+    const { claims } = await get("claims", { pattern: key, state: ["held", "parked", "cancelled", "done"] });
     match = { key, claim: claims[0] };
   }
   // Readers and attempts have cards of their own.
   return { why: why.rows.filter((row) => row.what !== "read" && row.what !== "before"), match };
 }
 
+const NAMES_SHOWN = 5;
+
+/** The graph has the rest. @param {string[]} [names] */
+const someItems = (names) =>
+  names && [
+    names.slice(0, NAMES_SHOWN).map((name) => html`<div>${itemsLink(name)}</div>`),
+    names.length > NAMES_SHOWN && html`<small>and ${number(names.length - NAMES_SHOWN)} more</small>`,
+  ];
+
+/** @param {Retried} retried */
+const retriedNote = ({ by, note, result_ref, worker }) => html`<article>
+  <header><b>Retried by ${by}</b>${result_ref && html`<span>The earlier result${worker && ` of ${worker}`} is ${refLink(result_ref)}.</span>`}</header>
+  ${note && valueBlock(note)}
+</article>`;
+
 /** @param {Match} match */
 function summary(match) {
   const { claim } = match;
   return card(
     "State",
-    facts({
-      Status: statusBadge(match),
-      Holder: holderLink(match),
-      "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
-      "Lease left": leaseLeft(match),
-      Generation: claim?.generation,
-      Attempts: claim?.attempts,
-      Priority: claim?.priority,
-      Version: match.version,
-      Result: refLink(claim?.result_ref),
-      Needs: refLinks(claim?.needs),
-      Reason: reasonOf(claim),
-    }),
-    itemAction(match),
+    [
+      facts({
+        Status: statusBadge(match),
+        "Held back": heldBack(claim),
+        "Ready in": claim?.status === "delayed" && duration(claim.free_in_ms ?? 0),
+        "Assigned to": claim?.for,
+        Holder: holderLink(match),
+        "Held for": claim?.status === "held" && age(claim.acquired_at, ""),
+        "Lease left": leaseLeft(match),
+        "Time limit": claim?.time_limit_ms && exactDuration(claim.time_limit_ms),
+        Generation: claim?.generation,
+        Attempts: claim?.attempts,
+        Priority: claim?.priority,
+        Version: match.version,
+        Result: refLink(claim?.result_ref),
+        Needs: someItems(claim?.needs),
+        After: someItems(claim?.after),
+        Reason: reasonOf(claim),
+      }),
+      claim?.retried && retriedNote(claim.retried),
+    ],
+    itemActions(match),
   );
 }
 
@@ -60,7 +103,7 @@ const version = (v) => html`<article key=${v.version}>
 /** @param {Attempt} a */
 const attempt = (a) => html`<article>
   <header>${badge(a.ended_by)}<b>${a.owner}</b><small>generation ${a.generation} · ${age(a.ended_at)}</small></header>
-  ${a.reason && valueBlock(a.reason)}${refLinks(a.partial_refs)}
+  ${a.reason && valueBlock(unfolded(a.reason))}${refLinks(a.partial_refs)}
 </article>`;
 
 /** @param {import("../feed.js").Tail} tail @param {string} key */
@@ -116,11 +159,14 @@ export function Item() {
     { on: useChanges(filter) },
   );
   /** @type {Loaded<import("../feed.js").Tail>} */
-  const tail = useLive((get, previous) => readTail(get, filter, counts?.rev ?? 0, previous), [key], { on: counts?.rev });
+  const tail = useLive(async (get, previous) => withErrors(get, await readTail(get, filter, counts?.rev ?? 0, previous)), [key], {
+    on: counts?.rev,
+  });
   return show(
     state,
     ({ why, match }) => html`
     ${match && summary(match)}
+    ${match?.claim && h(Dependencies, { key, name: key })}
     <div class="columns">
       <div>
         ${card(

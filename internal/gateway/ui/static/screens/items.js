@@ -1,28 +1,43 @@
-import { bulkAction, ITEM_COLUMNS } from "../claims.js";
-import { plural } from "../format.js";
+import { bulkActions } from "../actions/buttons.js";
+import { postAction } from "../actions/post.js";
+import { ITEM_COLUMNS, reasonOf } from "../claims.js";
+import { plural, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
+import { searchWithPreviews } from "../previews.js";
+import { hrefWith } from "../route.js";
 import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
+
+const STATUS_TABS = ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "cancelled", "done"];
+
+/** A link must not be able to put other words on a group, so the reason comes from one of its items. @param {Match} [example] */
+const groupNotice = (example) => html`<div class="notice plain banner">
+  <p><b>Only items that failed for one reason.</b><span class="clamp">${example && html`For example: <bdi>${reasonOf(example.claim)}</bdi>`}</span></p>
+  <a href=${hrefWith({ failure: "" })}>Remove this filter</a>
+</div>`;
 
 export function Items() {
   const { params, scope, counts } = useSession();
-  const { status, text, holder, after, pattern = scope } = params;
-  const filter = { status, text, holder, pattern };
+  const { status, text, holder, failure, after, pattern = scope } = params;
+  const filter = { status, text, holder, failure, pattern };
   // These statuses have an index, and change with time alone. Any other search looks at every key, so it waits for a change.
   const pace = ["held", "stalled", "delayed"].includes(status) ? {} : { on: JSON.stringify([counts?.rev, counts?.queues]), everyMs: 3000 };
   /** @type {Loaded<Matches>} */
-  const found = useLive((get) => get("search", { ...filter, after, count: true, limit: 50 }), [filter, after], pace);
+  const found = useLive((get, previous) => searchWithPreviews(get, { ...filter, after, limit: 50 }, previous), [filter, after], pace);
+  const hasQueue = !counts?.without.includes("lease");
+  const example = found.data?.matches[0];
   return html`
     ${filters([
       ["text", "Text", "in a key, value or failure"],
       ["pattern", "Key pattern", scope ?? "claims/*"],
       ["holder", "Holder", "any"],
     ])}
-    ${tabs("status", ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "done"], status, "all keys")}
+    <div class="toolbar">${tabs("status", STATUS_TABS, status, "all keys")}${hasQueue && postAction()}</div>
+    ${failure && groupNotice(example)}
     ${show(found, ({ matches, total, next }) =>
       card(
-        plural(total, status ? `${status} item` : "key"),
+        plural(total, status ? `${visible(status)} item` : "key"),
         [table(matches, (m) => m.key, ITEM_COLUMNS, "Nothing matches."), pager("after", after, next)],
-        total > 0 && bulkAction(filter),
+        total > 0 && hasQueue && bulkActions(filter, failure && `like ${reasonOf(example?.claim)}`),
       ),
     )}`;
 }

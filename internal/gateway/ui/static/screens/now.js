@@ -1,26 +1,30 @@
-import { bulkAction, holderLink, ITEM_COLUMNS, itemAction, leaseLeft } from "../claims.js";
+import { bulkRequeue, itemActions } from "../actions/buttons.js";
+import { pauseAction } from "../actions/rules.js";
+import { holderLink, ITEM_COLUMNS, keyAndInput, leaseLeft } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
-import { bytes, number, plural } from "../format.js";
+import { bytes, exactDuration, number, plural } from "../format.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
-import { plots, total } from "../plots.js";
+import { Plots } from "../plots.js";
+import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
 import { href } from "../route.js";
-import { age, badge, card, empty, html, refLink, show, table, tile, toneOf } from "../widgets.js";
+import { h } from "../third_party/preact.js";
+import { age, badge, card, empty, html, itemsLink, show, table, tile, toneOf } from "../widgets.js";
 
 const NEEDS_SHOWN = 5;
 const HELD_SHOWN = 100;
-/** @type {Status[]} */
-const STATUSES = ["ready", "held", "delayed", "blocked", "parked", "done"];
+const QUEUES_SHOWN = 10;
+const PAUSED_SHOWN = 3;
 
 /** The node counts over all items and sends only the rows that are shown. @param {Get} get @param {Session} session */
 async function loadItems(get, { counts, scope }) {
   const none = { matches: [], total: 0 };
-  /** A token's scope need not hold a queue. @param {import("../api.js").Problem} error */
-  const ifNoQueue = (error) => (error.body.code === "wrong_mode" ? none : Promise.reject(error));
   /** @type {(status: string, limit: number) => Promise<Matches>} */
   const find = async (status, limit) =>
     counts?.without.includes("lease")
       ? none
-      : get("search", { pattern: scope, status, limit, count: true, oldest_first: status !== "parked" }).catch(ifNoQueue);
+      : get("search", { pattern: scope, status, limit, count: true, previews: true, oldest_first: status !== "parked" }).catch(
+          ifNoQueue(none),
+        );
   const [stalled, parked, held] = await Promise.all([find("stalled", NEEDS_SHOWN), find("parked", NEEDS_SHOWN), find("held", HELD_SHOWN)]);
   return { stalled, parked, held };
 }
@@ -28,7 +32,8 @@ async function loadItems(get, { counts, scope }) {
 /** @param {string} status @param {Matches} found */
 const linkToAll = (status, found) =>
   found.total > found.matches.length &&
-  html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status} items</a></footer>`;
+  html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status} items</a>
+    ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
 
 /** @param {{stalled: Matches, parked: Matches}} items @param {Conflict[]} conflicts @param {Session} session */
 function needsYou({ stalled, parked }, conflicts, { cluster, scope }) {
@@ -51,7 +56,7 @@ function needsYou({ stalled, parked }, conflicts, { cluster, scope }) {
     "Needs you",
     body,
     html`<span class="count ${count ? "bad" : "good"}">${number(count)}</span>
-    ${groups.map(([status, found]) => found.total > 1 && bulkAction({ status, pattern: scope }))}`,
+    ${groups.map(([status, found]) => found.total > 1 && bulkRequeue({ status, pattern: scope }))}`,
   );
 }
 
@@ -64,12 +69,18 @@ const heldItems = (held) =>
         held.matches,
         (m) => m.key,
         [
-          ["Item", (m) => refLink(m.key), "name"],
+          ["Item", keyAndInput, "item"],
           ["Holder", holderLink],
-          ["Held for", (m) => age(m.claim?.acquired_at, "")],
+          [
+            "Held for",
+            ({ claim }) => [
+              age(claim?.acquired_at, ""),
+              claim?.time_limit_ms && html` <small>of ${exactDuration(claim.time_limit_ms)}</small>`,
+            ],
+          ],
           ["Lease left", leaseLeft],
           ["Attempt", (m) => m.claim?.attempts, "number"],
-          ["Action", itemAction, "action"],
+          ["Action", itemActions, "action"],
         ],
         html`Nobody holds an item. <a href=${href("connect")}>Connect a worker.</a>`,
       ),
@@ -78,34 +89,66 @@ const heldItems = (held) =>
     html`<span class="count plain">${number(held.total)}</span><small>Longest first</small>`,
   );
 
-/** @param {Queue} queue */
-const progress = (queue) => html`<span class="stack">
-  ${STATUSES.toReversed().map((s) => queue[s] > 0 && html`<i class=${toneOf(s)} style=${{ flexGrow: queue[s] }} />`)}
-</span>`;
-
-/** @param {Status} status @returns {Column<Queue>} */
+/** @param {Status} status @returns {Column<QueueRow>} */
 const countColumn = (status) => [
   status,
-  (q) => html`<a href=${href("items", { pattern: q.pattern, status })}>${number(q[status])}</a>`,
-  "number",
+  (q) => html`<a href=${href("items", { pattern: q.pattern, status })}>${number(q.counts[status] ?? 0)}</a>`,
+  "number tight",
 ];
 
-/** @param {Counts} counts */
-const queues = (counts) =>
+/** @param {QueueRow[]} rows @param {Counts} counts */
+const queues = (rows, counts) =>
   card(
     "Queues",
-    table(
-      counts.queues,
-      (q) => q.pattern,
-      [
-        ["Queue", (q) => html`<a class="key" href=${href("items", { pattern: q.pattern })}>${q.pattern}</a>`, "text"],
-        ["Progress", progress, "name"],
-        ...STATUSES.map(countColumn),
-      ],
-      "This board has no leased namespace.",
-    ),
-    html`<small>${plural(total(counts, ...STATUSES), "item")} · ${bytes(counts.bytes)} of ${bytes(counts.max_bytes)} used</small>`,
+    [
+      table(
+        rows.slice(0, QUEUES_SHOWN),
+        (q) => q.pattern,
+        [
+          ["Queue", (q) => html`${itemsLink(q.pattern)} ${q.rule?.paused && badge("paused")}`, "name"],
+          ["Progress", (q) => progress(q.counts), "text"],
+          ...STATUSES.map(countColumn),
+          ["Time left", (q) => timeLeft(q.forecast), "number"],
+        ],
+        "This board has no leased namespace.",
+      ),
+      rows.length > QUEUES_SHOWN && html`<footer><a href=${href("queues")}>Show all ${number(rows.length)} queues</a></footer>`,
+    ],
+    html`<small>${plural(
+      counts.queues.reduce((sum, queue) => sum + itemCount(queue), 0),
+      "item",
+    )} · ${bytes(counts.bytes)} of ${bytes(counts.max_bytes)} used</small>`,
   );
+
+/** @param {QueueRow[]} rows */
+function pausedQueues(rows) {
+  const paused = rows.flatMap(({ rule }) => (rule?.paused ? [rule] : []));
+  return [
+    paused.slice(0, PAUSED_SHOWN).map(
+      (rule) => html`<div class="notice warn banner" key=${rule.pattern}>
+      <p><b>${itemsLink(rule.pattern)} is paused, with ${plural(rule.counts?.ready ?? 0, "ready item")}.</b>${lastChange(rule)}</p>
+      ${pauseAction(rule.pattern, rule)}
+    </div>`,
+    ),
+    paused.length > PAUSED_SHOWN &&
+      html`<p class="notice warn"><a href=${href("queues")}>Show all ${number(paused.length)} paused queues</a></p>`,
+  ];
+}
+
+/** Shows the queue that will take longest, or the largest one if none has an estimate. @param {QueueRow[]} rows */
+function timeLeftTile(rows) {
+  const [largest] = rows.toSorted(
+    ({ forecast: a }, { forecast: b }) => (b?.time_left_ms ?? 0) - (a?.time_left_ms ?? 0) || (b?.left ?? 0) - (a?.left ?? 0),
+  );
+  return (
+    largest &&
+    tile(
+      "Time left",
+      html`<span class="word">${timeLeft(largest.forecast)}</span>`,
+      html`<div class="nodes">${progress(largest.counts)}</div><small>${largest.pattern} · ${doneText(largest.counts)}</small>`,
+    )
+  );
+}
 
 /** @param {Cluster} [cluster] */
 const clusterTile = (cluster) =>
@@ -126,8 +169,12 @@ export function Now() {
   const on = useChanges({ pattern: scope, kind: ["phase_escalate", "phase_resolve", "execution_begin"] });
   /** @type {Loaded<Conflict[]>} */
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
+  const loadedQueues = useQueues();
+  const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];
   return html`
-    <div class="tiles">${plots(session.samples)}${clusterTile(session.cluster)}</div>
-    ${show(items, (found) => [show(conflicts, (open) => needsYou(found, open, session)), heldItems(found.held)])}
-    ${counts && queues(counts)}`;
+    ${pausedQueues(rows)}
+    <div class="tiles">${!counts?.without.includes("lease") && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>
+    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, session)))}
+    ${counts && show(loadedQueues, () => queues(rows, counts))}
+    ${items.data && heldItems(items.data.held)}`;
 }

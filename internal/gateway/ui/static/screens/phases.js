@@ -109,6 +109,6 @@ export function Phases() {
     return html`
       ${card(plural(phases.length, "phase"), drawing, html`<small>${phases.filter((p) => p.status === "completed").length} completed</small>`)}
       ${conflicts.length > 0 && card("Conflicts", conflictTable(conflicts))}
-      ${phase ? h(Details, { phase }) : chosen && empty(`There is no phase ${chosen}.`)}`;
+      ${phase ? h(Details, { phase }) : chosen && empty(`There is no phase ${visible(chosen)}.`)}`;
   });
 }

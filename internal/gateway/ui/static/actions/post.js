@@ -1,0 +1,28 @@
+// Posting one item.
+import { post } from "../api.js";
+import { Action } from "../dialog.js";
+import { canSteer } from "../live.js";
+import { h } from "../third_party/preact.js";
+import { html } from "../widgets.js";
+import { changesIn, itemFields, typed, valueIn } from "./fields.js";
+import { WRITERS } from "./roles.js";
+
+/** @param {Session} session @returns {Question} */
+function question(session) {
+  const initial = { priority: "5" };
+  const queue = session.params.pattern ?? session.scope ?? session.counts?.queues[0]?.pattern ?? "";
+  return {
+    title: `Post an item to the board ${session.board}`,
+    verb: "Post",
+    correctable: true,
+    body: html`<label>Key<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
+      ${itemFields(initial, { steering: canSteer(session) })}`,
+    run: async (form) => {
+      const key = typed(form, "key");
+      await post(session, "items", { ...changesIn(form, initial), key, value: valueIn(form) });
+      return `Posted ${key}.`;
+    },
+  };
+}
+
+export const postAction = () => h(Action, { label: "Post an item", roles: WRITERS, question });

@@ -1,0 +1,113 @@
+// The dialogs that change the rule of a queue.
+import { post } from "../api.js";
+import { Action } from "../dialog.js";
+import { rateText } from "../format.js";
+import { ruleBadges } from "../queues.js";
+import { h } from "../third_party/preact.js";
+import { html } from "../widgets.js";
+import { checkbox, mistake, parseDuration, textField, typed } from "./fields.js";
+import { LEADS } from "./roles.js";
+
+/**
+ * @typedef {object} Change
+ * @property {string} verb
+ * @property {string} past
+ * @property {unknown} body
+ * @property {(form: FormData) => object} fields
+ * @property {(other: Rule) => unknown} [stillApplies] Whether another rule may keep the change from having its effect.
+ */
+
+/** @param {Change} change @param {string | undefined} pattern The form has it otherwise. @param {Session} session @returns {Question} */
+const question = ({ verb, past, body, fields, stillApplies }, pattern, session) => ({
+  title: pattern ? `${verb} ${pattern}?` : verb,
+  verb,
+  correctable: true,
+  body: html`${body}${textField("Reason", "reason")}`,
+  run: async (form) => {
+    const request = { pattern: pattern ?? typed(form, "pattern"), ...fields(form), reason: typed(form, "reason") };
+    /** @type {{changed: number, rules: Rule[]}} */
+    const { changed, rules } = await post(session, "queues", request);
+    const title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
+    const others = rules.filter((other) => other.pattern !== request.pattern && stillApplies?.(other));
+    if (!others.length) return title;
+    const rest = html`<p class="notice warn" role="alert">Other rules still apply to some or all of its items.</p>
+      ${others.map((other) => html`<div><p class="key">${other.pattern}</p>${ruleBadges(other)}</div>`)}`;
+    return { title, verb, body: rest, brief: `${title} Other rules still apply: ${others.map((other) => other.pattern).join(", ")}` };
+  },
+});
+
+/** @param {Change} change @param {string} [pattern] @param {boolean} [quiet] */
+const button = (change, pattern, quiet) =>
+  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, question: (session) => question(change, pattern, session) });
+
+/** @param {string} verb @param {string} past @param {string} effect @param {object} fields @param {Change["stillApplies"]} [stillApplies] @returns {Change} */
+const toggle = (verb, past, effect, fields, stillApplies) => ({
+  verb,
+  past,
+  body: html`<p>${effect}</p>`,
+  fields: () => fields,
+  stillApplies,
+});
+
+const PAUSE = toggle("Pause", "Paused", "None of its items starts until you resume it. Held items finish.", { paused: true });
+const RESUME = toggle("Resume", "Resumed", "Workers can claim its items again.", { paused: false }, (other) => other.paused);
+const OPEN = toggle("Open", "Opened", "More items are coming. Workers and last steps keep waiting, even when the queue is empty.", {
+  open: true,
+});
+const FINISH = toggle(
+  "Finish",
+  "Finished",
+  "No more items are coming. Workers that run until the queue is empty stop after its last item, and last steps can start.",
+  { open: false },
+  (other) => other.open,
+);
+
+/** @param {Rule} [rule] */
+const limitFields = (rule) => html`<div class="fields">
+  <label>Most items at a time<input name="running" type="number" min="0" placeholder="no limit" defaultValue=${rule?.max_running} /></label>
+  ${textField("Rate (100/m, or 5/10s)", "rate", "no limit", rule?.rate && rateText(rule.rate))}
+</div>`;
+
+/** @param {string} text */
+function parseRate(text) {
+  if (["", "0", "none"].includes(text)) return { count: 0 };
+  const [, count, per] = /^(\d+)\s*\/\s*([\d.]*(?:ms|[dhms]))$/.exec(text) ?? [];
+  if (!per) throw mistake(`"${text}" is not a rate`, "write it like 100/m or 5/10s, or leave it empty for no limit");
+  return { count: Number(count), per_ms: parseDuration(/^\d/.test(per) ? per : `1${per}`) };
+}
+
+/** @param {Rule} [rule] @returns {Change} */
+const limit = (rule) => ({
+  verb: "Limit",
+  past: "Set the limits of",
+  body: html`<p>The limits count across all workers. Items of other queues pass by. An empty field removes its limit.</p>${limitFields(rule)}`,
+  fields: (form) => ({ max_running: Number(typed(form, "running")), rate: parseRate(typed(form, "rate")) }),
+  stillApplies: (other) => other.max_running || other.rate,
+});
+
+/** It sends only what was filled in, since the pattern may have a rule already. @type {Change} */
+const ADD = {
+  verb: "Add a rule",
+  past: "Set the rule of",
+  body: html`<label>Key pattern<input name="pattern" placeholder="claims/gpu-*" required autocapitalize="off" /></label>
+    ${limitFields()}${checkbox("Paused: none of its items starts", "paused")}${checkbox("Open: more items are coming", "open")}`,
+  fields: (form) => {
+    const fields = {
+      max_running: typed(form, "running") ? Number(typed(form, "running")) : undefined,
+      rate: typed(form, "rate") ? parseRate(typed(form, "rate")) : undefined,
+      paused: form.has("paused") || undefined,
+      open: form.has("open") || undefined,
+    };
+    if (Object.values(fields).every((field) => field === undefined)) throw mistake("the rule says nothing", "set a limit, or tick a box");
+    return fields;
+  },
+};
+
+/** @param {string} pattern @param {Rule} [rule] */
+export const pauseAction = (pattern, rule) => button(rule?.paused ? RESUME : PAUSE, pattern);
+
+/** @param {QueueRow} row */
+export const ruleActions = ({ pattern, rule }) =>
+  html`<span class="actions">${pauseAction(pattern, rule)}${button(limit(rule), pattern, true)}${button(rule?.open ? FINISH : OPEN, pattern, true)}</span>`;
+
+export const addRuleAction = () => button(ADD);

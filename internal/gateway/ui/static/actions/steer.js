@@ -1,0 +1,179 @@
+// The dialogs that cancel, retry and edit one item, or all that a filter matches.
+import { post, reader } from "../api.js";
+import { number, plural } from "../format.js";
+import { html } from "../widgets.js";
+import { changesIn, checkbox, initialValue, itemFields, mistake, textField, typed } from "./fields.js";
+import { nameOf, selectionOf, targetFacts } from "./target.js";
+
+/**
+ * @typedef {object} Steering
+ * @property {"cancel" | "retry" | "edit"} route
+ * @property {string} verb
+ * @property {string} past
+ * @property {object} [trial] The fields of the dry run that counts the items.
+ * @property {(counts: Steered) => unknown} body
+ * @property {(form: FormData) => object} fields
+ */
+
+/** Says which of the selected items stay as they are. @param {Steering} steering @param {Steered} counts */
+const leftAlone = ({ route }, { forbidden, skipped, held }) =>
+  [
+    forbidden && `${plural(forbidden, "item")} that you did not post. Changing those needs the role orchestrator or operator.`,
+    skipped && `${plural(skipped, "item")} whose input is gone, or that would wait for themselves.`,
+    route === "edit" && held && `${plural(held, "held item")}. Release those first.`,
+  ].filter(Boolean);
+
+/** @param {string} heading @param {unknown[]} lines */
+const notice = (heading, lines) =>
+  lines.length > 0 && html`<p class="notice warn" role="alert"><b>${heading}</b>${lines.map((line) => html`<span>${line}</span>`)}</p>`;
+
+/** The outcome stays in the dialog if some items were left alone. @param {Steering} steering @param {Target} target @param {Steered} counts */
+function outcome(steering, target, counts) {
+  const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
+  const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
+  const changed = counts.changed || counts.dependents;
+  const title = changed ? `${steering.past} ${nameOf(target, counts.changed)}${dependents}${leases}.` : "Nothing was changed.";
+  const rest = leftAlone(steering, counts);
+  return rest.length
+    ? { title, verb: steering.verb, body: notice("Left alone:", rest), brief: `${title} Left alone: ${rest.join(" ")}` }
+    : title;
+}
+
+/** @param {Steering} steering @param {Target} target @param {Session} session @returns {Promise<Question>} */
+async function ask(steering, target, session) {
+  const { route, verb } = steering;
+  // An edit by key alone takes every status, and a filter without one takes the route's default.
+  const status = target.filter?.status || (route === "retry" ? target.match?.claim?.status : undefined);
+  /** @type {(fields?: object) => Promise<Steered>} */
+  const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields });
+  const count = () => send({ ...steering.trial, dry_run: true });
+
+  /** @param {Steered} shown @param {string[]} news @returns {Question} */
+  const question = (shown, news) => ({
+    title: `${verb} ${nameOf(target, shown.changed)}?`,
+    verb: `${route === "edit" ? "Change" : verb} ${shown.changed === 1 ? "the item" : plural(shown.changed, "item")}`,
+    danger: route === "cancel",
+    correctable: Boolean(target.filter) || route === "edit",
+    brief: `Nothing was changed. ${news.join(" ")}`,
+    body: html`${targetFacts(target, session)}${steering.body(shown)}
+      ${notice("These will be left alone:", leftAlone(steering, shown))}${notice("Nothing was changed.", news)}`,
+    run: async (form) => {
+      const fields = steering.fields(form);
+      // Workers take items all the time, so fewer than were shown are fine. More need a second confirmation,
+      // but no third, or nobody could act on a list that keeps growing.
+      const now = target.filter && !news.length ? await count() : shown;
+      if (now.changed <= shown.changed) return outcome(steering, target, await send(fields));
+      return question(now, [
+        `The filter now matches ${plural(now.changed, "item")}, not ${number(shown.changed)}. Confirm again to include all that match.`,
+      ]);
+    },
+  });
+
+  const first = await count();
+  if (first.changed) return question(first, []);
+  return {
+    title: `There is nothing to ${route}`,
+    verb,
+    body: [targetFacts(target, session), notice("Left alone:", leftAlone(steering, first))],
+  };
+}
+
+/** @param {Target} target @param {Session} session */
+export const cancelQuestion = (target, session) =>
+  ask(
+    {
+      route: "cancel",
+      verb: "Cancel",
+      past: "Cancelled",
+      trial: { dependents: true },
+      body: ({ dependents }) => html`
+        <p>Nobody can claim a cancelled item, and a worker that holds it is stopped. Items that need it stay blocked. You can retry it later.</p>
+        ${textField("Reason", "reason")}
+        ${checkbox(`Also cancel dependents (${dependents ? plural(dependents, "item") : "none now"})`, "dependents")}`,
+      fields: (form) => ({ reason: typed(form, "reason"), dependents: form.has("dependents") }),
+    },
+    target,
+    session,
+  );
+
+/** @type {Record<string, string>} */
+export const RETRY_EFFECTS = {
+  parked: "A retried item goes to the end of the queue with all its attempts.",
+  cancelled: "A retried item goes to the end of the queue with all its attempts.",
+  done: "The work will be done again, and waiting items that need it are blocked until then. The next worker gets the earlier result.",
+  delayed: "The delay ends now. Earlier attempts still count.",
+};
+
+/** @param {Target} target @param {Session} session */
+export const retryQuestion = (target, session) =>
+  ask(
+    {
+      route: "retry",
+      verb: "Retry",
+      past: "Retried",
+      body: () => html`<p>${RETRY_EFFECTS[target.filter?.status ?? target.match?.claim?.status ?? ""]}</p>
+        ${textField("Note for the next worker", "note")}`,
+      fields: (form) => ({ note: typed(form, "note") }),
+    },
+    target,
+    session,
+  );
+
+/** Reads an item's whole input, which may be an earlier version of its key. @param {string} key @param {Get} get */
+async function currentInput(key, get) {
+  /** @type {Matches} */
+  const { matches } = await get("search", { pattern: key, previews: true });
+  const { ref, gone, withheld } = matches[0]?.input ?? {};
+  if (!ref || gone || withheld) return {};
+  /** @type {{versions: Version[]}} */
+  const { versions } = await get(`history/${key}`, { before_version: Number(ref.split("@")[1]) + 1, limit: 1 });
+  return initialValue(versions[0].value);
+}
+
+/** @param {Match} match @param {Session} session @returns {Promise<import("./fields.js").Initial>} */
+const currentFields = async ({ key, claim }, session) => ({
+  ...(await currentInput(key, reader(session.board))),
+  priority: String(claim?.priority ?? 5),
+  for: claim?.for,
+  needs: claim?.needs?.join(", "),
+  after: claim?.after?.join(", "),
+});
+
+/** An empty field leaves a list's items as they are, so these need a box of their own. */
+const CLEARABLE = /** @type {const} */ ([
+  ["for", "the assignee", ""],
+  ["needs", "needs", []],
+  ["after", "after", []],
+]);
+
+/** @param {FormData} form @param {import("./fields.js").Initial} initial */
+function editIn(form, initial) {
+  /** @type {Record<string, unknown>} */
+  const changes = changesIn(form, initial);
+  for (const [name, label, nothing] of CLEARABLE.filter(([name]) => form.has(`clear-${name}`))) {
+    if (changes[name]) throw mistake(`you cannot both set and remove ${label}`, "empty the field, or untick the box");
+    changes[name] = nothing;
+  }
+  if (Object.values(changes).every((change) => change === undefined))
+    throw mistake("you have not changed a field", "change one, or close this dialog");
+  return { ...changes, reason: typed(form, "reason") };
+}
+
+/** @param {Target} target @param {Session} session */
+export async function editQuestion(target, session) {
+  const initial = target.match ? await currentFields(target.match, session) : {};
+  return ask(
+    {
+      route: "edit",
+      verb: "Edit",
+      past: "Edited",
+      trial: { priority: 5 }, // an edit must name a field
+      body: () => html`${itemFields(initial, { blank: target.filter && "unchanged", steering: true })}
+        ${target.filter && html`<fieldset><legend>Remove</legend>${CLEARABLE.map(([name, label]) => checkbox(label, `clear-${name}`))}</fieldset>`}
+        ${textField("Reason", "reason")}`,
+      fields: (form) => editIn(form, initial),
+    },
+    target.match ? { match: { ...target.match, input: undefined } } : target,
+    session,
+  );
+}

@@ -1,0 +1,30 @@
+// What a dialog says about the items that it is going to change.
+import { plural, visible } from "../format.js";
+import { previewOf } from "../previews.js";
+import { facts, html } from "../widgets.js";
+
+/** @param {Target} target @param {number} count */
+export const nameOf = ({ match, filter }, count) => match?.key ?? plural(count, `${filter?.status ?? ""} item`.trim());
+
+/** @param {Target} target @param {Session} session */
+export function targetFacts(target, { board }) {
+  if (target.match) {
+    const { claim, input } = target.match;
+    const shown = { Board: board, Status: claim?.status, Holder: claim?.holder, Generation: claim?.generation };
+    return facts({ ...shown, Input: input && html`<span class="clamp">${previewOf(input)}</span>` });
+  }
+  const { pattern, text, holder, failure } = target.filter;
+  return facts({
+    Board: board,
+    Keys: visible(pattern) || "all",
+    Text: visible(text),
+    Holder: visible(holder),
+    Failure: visible(target.group ?? failure),
+  });
+}
+
+/** The part of a request that names the items, without their status. @param {Target} target */
+export function selectionOf({ match, filter }) {
+  if (match) return { key: match.key, if_generation: match.claim?.generation };
+  return { pattern: filter.pattern || "**", text: filter.text, holder: filter.holder, failure: filter.failure };
+}

@@ -1,0 +1,129 @@
+// An item's prerequisites and dependents as a graph. Work flows from left to right.
+import { number, plural } from "./format.js";
+import { useLive } from "./live.js";
+import { doneText } from "./queues.js";
+import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
+import { card, hrefOfItems, html, problem, toneOf } from "./widgets.js";
+
+/** How many items the graph shows each way, at first and at most. */
+const [FEW, MANY] = [6, 200];
+const BOX_HEIGHT = 44;
+const GAP = { x: 52, y: 10 };
+const CHARACTER_WIDTH = 7.3;
+const LONGEST_LABEL = 32;
+/** Short columns are centred beside this many rows, so that they stay in view beside a long one. */
+const ROWS_IN_VIEW = 7;
+
+/** @typedef {{id: string, level: number, label: string, word: string, tone: string, href?: string}} Box */
+/** @typedef {Box & {x: number, y: number, width: number}} Placed */
+
+/** The end of a key says most. @param {string} key */
+const shortened = (key) => (key.length > LONGEST_LABEL ? `…${key.slice(1 - LONGEST_LABEL)}` : key);
+
+/** @param {GraphNode} node @returns {Box} */
+function boxOf({ key, level, status, counts, more_prerequisites, more_dependents }) {
+  const further = level < 0 ? more_prerequisites : level > 0 && more_dependents;
+  const word = `${status ?? (counts ? doneText(counts) : "pattern")}${further ? ` · ${number(further)} more ${level < 0 ? "before" : "behind"}` : ""}`;
+  return { id: key, level, label: shortened(key), word, tone: toneOf(status ?? ""), href: hrefOfItems(key) };
+}
+
+/** Adds a box for the direct neighbours that are left out on each side. @param {Graph} graph */
+function boxesAndEdges({ nodes, edges }) {
+  const [{ key, more_prerequisites, more_dependents }] = nodes;
+  const boxes = nodes.map(boxOf);
+  const all = [...edges];
+  if (more_prerequisites) {
+    boxes.push({ id: "<", level: -1, label: `${number(more_prerequisites)} more`, word: "not shown", tone: "plain more" });
+    all.push({ from: "<", to: key, kind: "needs" });
+  }
+  if (more_dependents) {
+    boxes.push({ id: ">", level: 1, label: `${number(more_dependents)} more`, word: "not shown", tone: "plain more" });
+    all.push({ from: key, to: ">", kind: "needs" });
+  }
+  return { boxes, edges: all };
+}
+
+/** @param {Box[]} boxes */
+function layOut(boxes) {
+  const columns = [...Map.groupBy(boxes, (box) => box.level)].sort(([a], [b]) => a - b).map(([, column]) => column);
+  const rows = Math.max(...columns.map((column) => column.length));
+  /** @type {Map<string, Placed>} */
+  const places = new Map();
+  let x = 2;
+  for (const column of columns) {
+    const width = 24 + CHARACTER_WIDTH * Math.max(12, ...column.map((box) => Math.max(box.label.length, box.word.length)));
+    const above = Math.max(0, Math.min(rows, ROWS_IN_VIEW) - column.length) / 2;
+    for (const [i, box] of column.entries()) places.set(box.id, { ...box, x, y: 2 + (above + i) * (BOX_HEIGHT + GAP.y), width });
+    x += width + GAP.x;
+  }
+  return { places, width: x - GAP.x / 2, height: rows * (BOX_HEIGHT + GAP.y) - GAP.y + 4 };
+}
+
+/** An arrow within a column, or back to an earlier one, arrives from the right. @param {Placed} from @param {Placed} to @param {string} kind */
+function arrow(from, to, kind) {
+  const forwards = to.x > from.x;
+  const [x1, y1, x2, y2] = [from.x + from.width, from.y + BOX_HEIGHT / 2, forwards ? to.x : to.x + to.width, to.y + BOX_HEIGHT / 2];
+  const side = forwards ? -1 : 1;
+  return html`<path class=${kind} d="M${x1} ${y1}C${x1 + GAP.x / 2} ${y1} ${x2 + (side * GAP.x) / 2} ${y2} ${x2 + side * 6} ${y2}H${x2}" />
+    <path d="M${x2 + side * 6} ${y2 - 4}L${x2} ${y2}l${side * 6} 4" />`;
+}
+
+/** @param {Placed} box */
+function draw({ id, level, label, word, tone, href, x, y, width }) {
+  const shape = html`<rect x=${x} y=${y} width=${width} height=${BOX_HEIGHT} rx="8" />
+    <text class="key" x=${x + 12} y=${y + 18}>${label}</text><text x=${x + 12} y=${y + 35}>${word}</text>`;
+  return href
+    ? html`<a key=${id} class=${tone} href=${href} aria-current=${level === 0}>${label !== id && html`<title>${id}</title>`}${shape}</a>`
+    : html`<g key=${id} class=${tone}>${shape}</g>`;
+}
+
+/** @param {{graph: Graph}} props */
+function Drawing({ graph }) {
+  const { boxes, edges } = boxesAndEdges(graph);
+  const { places, width, height } = layOut(boxes);
+  const frame = useRef(/** @type {HTMLElement | null} */ (null));
+  useLayoutEffect(() => {
+    const own = places.get(graph.nodes[0].key);
+    if (own && frame.current) frame.current.scrollLeft = own.x + (own.width - frame.current.clientWidth) / 2;
+  }, []);
+  return html`<div class="graph dependencies" ref=${frame}><svg width=${width} height=${height} role="group" aria-label="Prerequisites and dependents">
+    ${edges.map(({ from, to, kind }) => {
+      const [start, end] = [places.get(from), places.get(to)];
+      return start && end && arrow(start, end, kind);
+    })}
+    ${[...places.values()].map(draw)}
+  </svg></div>`;
+}
+
+/** @param {Graph} graph */
+function neighbours({ nodes: [own], edges }) {
+  const before = edges.filter((edge) => edge.to === own.key).length + (own.more_prerequisites ?? 0);
+  const behind = edges.filter((edge) => edge.from === own.key).length + (own.more_dependents ?? 0);
+  return { before, behind };
+}
+
+/** Shows nothing for an item that stands alone. @param {{name: string}} props */
+export function Dependencies({ name }) {
+  const [limit, setLimit] = useState(FEW);
+  /** @type {Loaded<Graph | undefined>} */
+  const { data, error } = useLive(
+    (get) => get("graph", { key: name, limit }).catch((error) => (error.status === 404 ? undefined : Promise.reject(error))),
+    [name, limit],
+    { everyMs: 2000 },
+  );
+  // The last drawing stays while a larger one loads, so that the button keeps the focus.
+  const last = useRef(data);
+  last.current = data ?? last.current;
+  const graph = last.current;
+  if (!graph) return error && card("Dependencies", html`<article>${problem(error)}</article>`);
+  const { before, behind } = neighbours(graph);
+  if (before + behind === 0) return null;
+  const cut = graph.nodes.some((node) => node.more_dependents || node.more_prerequisites);
+  return card(
+    "Dependencies",
+    html`<${Drawing} graph=${graph} />
+    <footer><small>A solid arrow leads to an item that needs the other to be done. A dashed one leads to an item that runs after the other has ended in any way.</small></footer>`,
+    html`<small>${plural(before, "prerequisite")} · ${plural(behind, "unfinished dependent")}</small>
+    ${(cut || limit === MANY) && html`<button type="button" onClick=${() => setLimit(limit === FEW ? MANY : FEW)}>${limit === FEW ? "Show more" : "Show fewer"}</button>`}`,
+  );
+}

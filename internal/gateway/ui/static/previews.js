@@ -1,0 +1,59 @@
+// Inputs, results and errors, short enough for a row of a list.
+import { parse } from "./api.js";
+import { bytes, visible } from "./format.js";
+import { html } from "./widgets.js";
+
+/** Splits the lines of a command's output, which raftboard work joins with bars. A cut may have taken its first words. @param {string} error */
+export const unfolded = (error) => (/^(the command |…)/.test(error) ? error.replaceAll(" | ", "\n") : error);
+
+/** The line of an error that says most: the last one, apart from the frames of a stack. @param {string} error */
+export function lastLine(error = "") {
+  const lines = unfolded(error.trim()).split("\n");
+  return visible((lines.findLast((line) => !/^(\s|$|at .*:\d)/.test(line)) ?? lines[0]).trim());
+}
+
+/** Parses a preview, which may end in the middle of a string or an object. @param {Preview} preview @returns {unknown} */
+function parsePreview({ text, truncated }) {
+  for (const end of truncated ? ['"', '"}', "}"] : [""]) {
+    try {
+      return parse(text + end);
+    } catch {
+      // Another ending may fit.
+    }
+  }
+  return text;
+}
+
+/** @param {unknown} value */
+const compact = (value) => html`<bdi>${visible(typeof value === "string" ? value : JSON.stringify(value))}</bdi>`;
+
+/** Shows a value without the quotes and braces of JSON's outer level. @param {Preview} [preview] */
+export function previewOf(preview) {
+  if (!preview) return undefined;
+  if (preview.gone) return "The board no longer keeps it.";
+  if (preview.withheld) return "Your token may not read it.";
+  const value = parsePreview(preview);
+  const members = value && Object.getPrototypeOf(value) === Object.prototype ? Object.entries(value) : [];
+  const shown = members.length ? members.map(([name, member]) => html`<i>${visible(name)}:</i> ${compact(member)}${" "}`) : compact(value);
+  return html`<span class="preview">${shown}${preview.truncated && `… (${bytes(preview.bytes)})`}</span>`;
+}
+
+/** @param {Matches} found */
+const signature = ({ matches }) => matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status]).join();
+
+/**
+ * Searches with previews. The board records a read of each result and value shown, and that is itself a change,
+ * so this asks for them again only when the rows are different.
+ * @param {Get} get @param {Params} query @param {Matches} [previous] @returns {Promise<Matches>}
+ */
+export async function searchWithPreviews(get, query, previous) {
+  if (!previous || (query.status && query.status !== "done")) return get("search", { ...query, count: true, previews: true });
+  /** @type {Matches} */
+  const found = await get("search", { ...query, count: true });
+  if (signature(found) !== signature(previous)) return { ...(await get("search", { ...query, previews: true })), total: found.total };
+  const matches = found.matches.map((match, i) => {
+    const { input, result, value } = previous.matches[i];
+    return { ...match, input, result, value };
+  });
+  return { ...found, matches };
+}

@@ -1,0 +1,79 @@
+// The queues of a board: their counts, their rules and the time that they still need.
+import { duration, number, rateText, visible } from "./format.js";
+import { canSteer, useLive, useSession } from "./live.js";
+import { age, badge, html, toneOf } from "./widgets.js";
+
+/** @type {Status[]} */
+export const STATUSES = ["ready", "held", "delayed", "blocked", "parked", "cancelled", "done"];
+const FORECASTS_AT_ONCE = 32;
+
+/** A token's scope need not hold a queue. @template T @param {T} nothing @returns {(error: import("./api.js").Problem) => T | Promise<T>} */
+export const ifNoQueue = (nothing) => (error) => (error.body.code === "wrong_mode" ? nothing : Promise.reject(error));
+
+/** @param {Get} get @param {string} pattern @returns {Promise<Queue[]>} */
+const countsOfScope = (get, pattern) =>
+  get("queue", { pattern }).then((/** @type {{counts: Queue}} */ { counts }) => [{ ...counts, pattern }], ifNoQueue([]));
+
+/** Lists the namespaces, and then the other patterns that have a rule. @param {Get} get @param {Session} session @returns {Promise<QueueRow[]>} */
+async function loadQueues(get, session) {
+  const { counts, scope } = session;
+  if (!counts || counts.without.includes("lease")) return [];
+  /** @type {{rules: Rule[]}} */
+  const { rules } = canSteer(session) ? await get("queues", { pattern: scope }).catch(ifNoQueue({ rules: [] })) : { rules: [] };
+  /** @type {Map<string, QueueRow>} */
+  const rows = new Map(
+    (scope ? await countsOfScope(get, scope) : counts.queues).map((counts) => [counts.pattern, { pattern: counts.pattern, counts }]),
+  );
+  for (const rule of rules) rows.set(rule.pattern, { pattern: rule.pattern, counts: rule.counts ?? { pattern: rule.pattern }, rule });
+  for (const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()]; patterns.length; ) {
+    /** @type {{queues: Forecast[]}} */
+    const { queues } = await get("forecast", { pattern: patterns.splice(0, FORECASTS_AT_ONCE) });
+    for (const forecast of queues) {
+      const [row, cause] = [rows.get(forecast.pattern), rows.get(forecast.rule ?? "")];
+      if (!row) continue;
+      const partly = forecast.unknown === "paused" && cause && itemCount(cause.counts) < itemCount(row.counts);
+      row.forecast = partly ? { ...forecast, unknown: "partly paused" } : forecast;
+    }
+  }
+  return [...rows.values()];
+}
+
+export function useQueues() {
+  const session = useSession();
+  return useLive((get) => loadQueues(get, session), [session.scope], { everyMs: 2000 });
+}
+
+/** @param {Queue} counts */
+export const itemCount = (counts) => STATUSES.reduce((sum, status) => sum + (counts[status] ?? 0), 0);
+
+/** @param {Queue} counts */
+export const doneText = (counts) => `${number(counts.done ?? 0)} of ${number(itemCount(counts))} done`;
+
+/** @param {Queue} counts */
+export const progress = (counts) => html`<span class="stack">
+  ${STATUSES.toReversed().map((s) => Boolean(counts[s]) && html`<i class=${toneOf(s)} title="${counts[s]} ${s}" style=${{ flexGrow: counts[s] }} />`)}
+</span>`;
+
+/** @type {Record<string, string>} */
+const NO_FORECAST = { empty: "nothing left", no_progress: "no progress" };
+
+/** @param {Forecast} [forecast] */
+export function timeLeft(forecast) {
+  if (!forecast) return "–";
+  if (forecast.unknown) return NO_FORECAST[forecast.unknown] ?? forecast.unknown;
+  return `${forecast.open ? "≥ " : ""}${duration(Math.max(1000, forecast.time_left_ms ?? 0))}`;
+}
+
+/** @param {string} text @param {boolean} reached */
+const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn" : "plain"}">${text}${reached && " · at the limit"}</span>`;
+
+/** @param {Rule} rule */
+export const ruleBadges = ({ paused, open, max_running, running, rate, recent_grants = 0 }) => html`<span class="badges">
+  ${paused && badge("paused")}${open && badge("open")}
+  ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
+  ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
+</span>`;
+
+/** @param {Rule} rule */
+export const lastChange = ({ author, changed_at, reason }) =>
+  html`<small class="clamp">Changed by ${author} ${age(changed_at)}${reason && html`: <bdi>${visible(reason)}</bdi>`}</small>`;

@@ -1,0 +1,49 @@
+import { addRuleAction, ruleActions } from "../actions/rules.js";
+import { number, pace } from "../format.js";
+import { canSteer, useSession } from "../live.js";
+import { doneText, lastChange, progress, ruleBadges, timeLeft, useQueues } from "../queues.js";
+import { href } from "../route.js";
+import { card, html, itemsLink, show, table } from "../widgets.js";
+
+/** @param {QueueRow} row */
+function state({ pattern, rule, forecast }) {
+  const other = forecast?.rule && forecast.rule !== pattern && forecast.rule;
+  return html`${rule ? [ruleBadges(rule), lastChange(rule)] : html`<span class="clamp">No rule of its own</span>`}
+    ${other && html`<small>${other} ${forecast.unknown ? "is paused" : "limits its rate"}</small>`}`;
+}
+
+/** @type {Status[]} */
+const NOTABLE = ["held", "parked", "cancelled"];
+
+/** @param {QueueRow} row */
+const counted = ({ pattern, counts }) =>
+  html`${progress(counts)}<small>${doneText(counts)}${NOTABLE.map(
+    (status) =>
+      Boolean(counts[status]) && html` · <a href=${href("items", { pattern, status })}>${number(counts[status] ?? 0)}\u00a0${status}</a>`,
+  )}</small>`;
+
+/** @type {Column<QueueRow>[]} */
+const COLUMNS = [
+  ["Queue", (row) => itemsLink(row.pattern), "queue"],
+  ["Rule", state, "text"],
+  ["Progress", counted, "name"],
+  [
+    "Time left",
+    ({ forecast }) => html`${timeLeft(forecast)}<small class="clamp">${forecast?.time_left_ms && pace(forecast.per_second)}</small>`,
+    "number",
+  ],
+];
+
+export function Queues() {
+  const steering = canSteer(useSession());
+  return html`
+    ${!steering && html`<p class="notice warn"><span>Queue rules need feature level 3. <a href=${href("cluster")}>See which nodes run an older version.</a></span></p>`}
+    ${show(useQueues(), (rows) =>
+      card(
+        "Namespaces and rules",
+        html`<div class="roomy">${table(rows, (row) => row.pattern, steering ? [...COLUMNS, ["Action", ruleActions, "action"]] : COLUMNS, "This board has no leased namespace.")}</div>
+        ${steering && html`<footer><small>An item starts only if every rule that matches its key allows it.</small></footer>`}`,
+        steering && addRuleAction(),
+      ),
+    )}`;
+}

@@ -1,0 +1,65 @@
+import { duration, number, pace, plural } from "../format.js";
+import { useLive, useSession } from "../live.js";
+import { lastLine } from "../previews.js";
+import { ifNoQueue } from "../queues.js";
+import { href } from "../route.js";
+import { age, badge, card, empty, filters, html, refLink, show, table, tabs } from "../widgets.js";
+
+/** @type {Record<string, number>} */
+const WINDOWS_MS = { "1 minute": 60000, "": 600000, "1 hour": 3600000 };
+const SILENT_AFTER_MS = 10000;
+
+/** @param {WorkerRow} worker */
+const failed = ({ done, failed }) =>
+  html`${number(failed)}${failed > 0 && html` <small class="clamp">${number((100 * failed) / (done + failed))} %</small>`}`;
+
+/** @param {WorkerRow} worker */
+const lastError = ({ last_error: error }) =>
+  error &&
+  html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${lastLine(error.truncated ? `…${error.text}` : error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}</small>`;
+
+/** Between two items a worker holds nothing for a moment. @param {WorkerRow} worker @param {string} [now] */
+function stateOf({ held, waiting, last_seen = "" }, now = "") {
+  if (!held && waiting) return "waiting";
+  return held || Date.parse(now) - Date.parse(last_seen) < SILENT_AFTER_MS ? "working" : "silent";
+}
+
+/** @param {string} [pattern] @param {string} [now] @returns {Column<WorkerRow>[]} */
+const columns = (pattern, now) => [
+  ["State", (w) => badge(stateOf(w, now)), "status"],
+  ["Worker", (w) => html`<b>${w.name}</b><small class="clamp line">${w.last_seen && html`seen ${age(w.last_seen)}`}</small>`, "worker"],
+  ["Holds", (w) => html`<a href=${href("items", { pattern, holder: w.name, status: "held" })}>${number(w.held)}</a>`, "number"],
+  ["Rate", (w) => pace(w.per_second), "number"],
+  ["Done", (w) => html`<a href=${href("items", { pattern, holder: w.name, status: "done" })}>${number(w.done)}</a>`, "number"],
+  ["Failed", failed, "number"],
+  ["Last error", lastError, "text"],
+];
+
+export function Workers() {
+  const { params, scope } = useSession();
+  const { pattern = scope, window = "" } = params;
+  /** @type {Loaded<{from?: string, time?: string, total: number, workers: WorkerRow[]}>} */
+  const loaded = useLive(
+    (get) => get("workers", { pattern, window_ms: WINDOWS_MS[window] }).catch(ifNoQueue({ total: 0, workers: [] })),
+    [pattern, window],
+    { everyMs: 3000 },
+  );
+  return html`
+    ${filters([["pattern", "Key pattern", scope ?? "claims/*"]])}
+    ${tabs("window", Object.keys(WINDOWS_MS), window, "10 minutes")}
+    ${show(loaded, ({ from, time, total, workers }) =>
+      card(
+        plural(total, "worker"),
+        [
+          table(
+            workers,
+            (w) => w.name,
+            columns(pattern, time),
+            html`Nobody has worked in this time. <a href=${href("connect")}>Connect a worker.</a>`,
+          ),
+          total > workers.length && empty(`These are the first ${number(workers.length)} by name. Narrow the pattern to see the others.`),
+        ],
+        from && time && html`<small>Done and failed in the last ${duration(Date.parse(time) - Date.parse(from))}</small>`,
+      ),
+    )}`;
+}

@@ -1,0 +1,223 @@
+// The tests of steering work, and of the screens that explain it. They share the cluster of dashboard.test.ts.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { test } from "node:test";
+import type { Page } from "playwright-core";
+import { newBoard, numbered, traceback } from "./boards.ts";
+import { binary, createToken, eventually } from "./harness.ts";
+import { audit, button, confirm, go, open, see } from "./user.ts";
+
+/** Opens a dialog and fills in its fields by name. */
+async function fill(page: Page, action: string, fields: Record<string, string> = {}) {
+  await button(page, action).click();
+  await page.waitForSelector("dialog .primary");
+  for (const [name, text] of Object.entries(fields)) await page.fill(`dialog [name=${name}]`, text);
+}
+
+/** Confirms a dialog that the page itself refuses. */
+const refused = (page: Page, message: string) => page.click("dialog .primary").then(() => see(page.getByRole("dialog"), message));
+
+export function steeringTests() {
+  test("an item is posted, edited and cancelled, and a refusal keeps what was typed", async (t) => {
+    const board = await newBoard("steer");
+    await board.post(["first"]);
+    const page = await open(t, "steer/items");
+    await fill(page, "Post an item", { key: "claims/first", value: '{"id": 9007199254740993', for: "erin", after: "claims/f*" });
+    await page.getByLabel("JSON").check();
+    await refused(page, "the value is not JSON");
+    await page.fill("[name=value]", '{"id": 9007199254740993}');
+    await page.fill("[name=after]", "");
+    await confirm(page, /exists|already/);
+    await audit(page, "post");
+    await page.fill("[name=key]", "claims/second");
+    await page.fill("[name=after]", "claims/f*");
+    await confirm(page, "Posted claims/second");
+    for (const text of ["id: 9007199254740993", "Assigned to erin", "Runs after claims/f*"]) await see(page, text);
+
+    await fill(page, "Edit claims/first", { needs: "claims/second" });
+    await confirm(page, /cycle|itself/);
+    assert.equal(await page.inputValue("[name=needs]"), "claims/second");
+    await page.keyboard.press("Escape");
+    await fill(page, "Edit claims/second", { for: "", after: "", needs: "claims/first", delay: "soon" });
+    assert.match(await page.inputValue("[name=value]"), /9007199254740993/);
+    await refused(page, "not a length of time");
+    await page.fill("[name=delay]", "");
+    await page.getByLabel("Priority").selectOption("1");
+    await confirm(page, "Edited claims/second");
+    const [edited] = (await board.call("search?pattern=claims/second")).matches;
+    const { priority, needs, after, for: assignee } = edited.claim;
+    assert.deepEqual([edited.version, priority, needs, after, assignee], [1, 1, ["claims/first"], undefined, undefined]);
+
+    await board.claim("first", "scout");
+    await see(page, "Held by scout");
+    await fill(page, "Cancel claims/first", { reason: "out of scope" });
+    await page.getByLabel("Also cancel dependents (1 item)").check();
+    await confirm(page, "Cancelled claims/first and 1 dependent, which ended 1 lease.");
+    await go(page, "steer/items?status=cancelled");
+    await see(page, "Cancelled by alice: out of scope");
+    await fill(page, "Retry all cancelled");
+    await confirm(page, "Retried 2 cancelled items");
+    await go(page, "steer/events?kind=steering");
+    await see(page, "out of scope");
+  });
+
+  test("a list is edited and cancelled, and the outcome counts what was left alone", async (t) => {
+    const board = await newBoard("lists");
+    await board.post(numbered("theirs", 3), { for: "erin" });
+    const token = await createToken("frank", "--role worker");
+    const page = await open(t, "lists/items", token);
+    await fill(page, "Post an item", { key: "claims/mine", value: "plain words" });
+    await confirm(page, "Posted claims/mine");
+    await fill(page, "Cancel all");
+    await see(page, "Cancel 1 item?");
+    await confirm(page, "Cancelled 1 item.");
+    await see(page.getByRole("dialog"), "3 items that you did not post");
+    await page.waitForSelector("dialog button:focus");
+    assert.deepEqual([await board.status("mine"), await board.status("theirs-0")], ["cancelled", "ready"]);
+
+    const lead = await open(t, "lists/items?status=ready");
+    await fill(lead, "Edit all ready");
+    await refused(lead, "you have not changed a field");
+    await lead.fill("[name=delay]", "1h30m");
+    await lead.getByLabel("the assignee").check();
+    await confirm(lead, "Edited 3 ready items");
+    const { claim } = (await board.call("search?pattern=claims/theirs-2")).matches[0];
+    assert.deepEqual([claim.for, Math.ceil(claim.free_in_ms / 1_800_000)], [undefined, 3]);
+
+    await board.post(["broken"]);
+    await board.finish("broken", "scout", "fail", { park: true });
+    const supervisor = await open(t, "lists/now", await createToken("grace", "--role supervisor"));
+    await fill(supervisor, "Unpark claims/broken");
+    await confirm(supervisor, "Unparked claims/broken");
+  });
+
+  test("queues are paused, limited, opened and finished", async (t) => {
+    const board = await newBoard("rules");
+    await board.post(["gpu-1", "cpu-1"]);
+    const rule = async () => (await board.call("queues")).rules.find((r: { pattern: string }) => r.pattern === "claims/gpu-*");
+    const page = await open(t, "rules/queues");
+    await fill(page, "Add a rule", { pattern: "claims/gpu-*", rate: "fast", reason: "the driver is broken" });
+    await page.getByLabel("Paused").check();
+    await refused(page, "is not a rate");
+    await page.fill("[name=rate]", "5/10s");
+    await confirm(page, "Set the rule of claims/gpu-*");
+    await fill(page, "Limit claims/gpu-*", { running: "2", reason: "the driver is broken" });
+    await confirm(page, "0 of 2 running");
+    assert.partialDeepStrictEqual(await rule(), { paused: true, max_running: 2, rate: { count: 5, per_ms: 10_000 } });
+    await fill(page, "Open claims/*");
+    await confirm(page, "Opened claims/*");
+    await fill(page, "Finish claims/*");
+    await confirm(page, "Finished claims/*");
+    await go(page, "rules/items");
+    await see(page, "Held back: claims/gpu-* is paused");
+    await board.call("queues", { pattern: "claims/*", paused: true });
+    await go(page, "rules/now");
+    await see(page, "claims/gpu-* is paused, with 1 ready item");
+    await see(page, "the driver is broken");
+    await fill(page, "Resume claims/gpu-*");
+    await confirm(page, "Other rules still apply");
+    assert.equal((await rule()).paused, false);
+  });
+
+  test("failures are grouped and retried by reason, and lists show inputs, results and errors", async (t) => {
+    const board = await newBoard("reasons");
+    await board.post(numbered("job", 6));
+    const joined = `the command ended with 1: ${traceback("OSError: no space left").replaceAll(/\n */g, " | ")}`;
+    await board.finish("job-5", "runner", "fail", { reason: joined, park: true });
+    for (const i of [0, 1, 2]) await board.finish(`job-${i}`, "scout", "fail", { reason: `timed out after ${30 + i} s`, park: true });
+    await board.finish("job-3", "scout", "fail", { reason: traceback("KeyError: 'score'"), park: true });
+    await board.finish("job-4", "writer", "complete", { result: { grade: "excellent" } });
+    const page = await open(t, "reasons/now");
+    await see(page, /^After 1 attempt: KeyError: 'score'$/);
+    await see(page, /^After 1 attempt: OSError: no space left$/);
+    await see(page.locator(".tile", { hasText: "Throughput" }), /peak (?!0\b(?!\.))/); // the work was done before the page opened
+    await go(page, "reasons/events?kind=failures");
+    await see(page, "KeyError: 'score'");
+    await go(page, "reasons/items");
+    for (const text of ["task: job-4", "grade: excellent"]) await see(page, text);
+    await go(page, "reasons/workers");
+    await see(page.getByRole("row", { name: "scout" }), /^4 100 %$/);
+    await go(page, "reasons/failures");
+    await page.getByRole("button", { name: /^Retry 3 timed out/ }).click();
+    await confirm(page, "Retried 3 parked items");
+    assert.deepEqual([await board.status("job-2"), await board.status("job-3")], ["ready", "parked"]);
+    await page.getByRole("link", { name: "KeyError" }).click();
+    await see(page, /^1 key$/);
+  });
+
+  test("the graph leads from item to item, and stays small with 1,000 dependents", async (t) => {
+    const board = await newBoard("graph");
+    await board.post(["fetch"]);
+    await board.post(["index"], { needs: ["claims/fetch"] });
+    for (const part of numbered("query", 4)) await board.post(numbered(part, 250), { needs: ["claims/index"] });
+    const page = await open(t, "graph/item?key=claims/index");
+    await see(page, "1 prerequisite · 1,000 unfinished dependents");
+    await see(page, "994 more");
+    await audit(page, "graph");
+    await button(page, "Show more").click();
+    await see(page, "800 more");
+    await page.locator("svg a", { hasText: /claims\/fetch\s*ready/ }).click();
+    await see(page.locator("h1"), "claims/fetch");
+  });
+
+  test("stacked marks, long words and overrides stay in their box", async (t) => {
+    const text = `Z${"\u0301".repeat(200)} \u202eabc ${"W".repeat(80)}`;
+    const board = await newBoard("marks");
+    await board.post(["a", "b", "c"], { value: { text } });
+    await board.finish("a", "scout", "fail", { reason: text, park: true });
+    await board.call("items/cancel", { key: "claims/b", reason: text });
+    await board.finish("c", "scout", "complete", { result: text });
+    await board.call("queues", { pattern: "claims/*", paused: true, reason: text });
+    const page = await open(t, "marks/now", undefined, { viewport: { width: 360, height: 860 } });
+    const check = async (where: string) => {
+      await see(page.locator(where === "dialog" ? where : "main"), /\[\+\d+ marks\]/);
+      assert.doesNotMatch(await page.innerText("body"), /\p{M}{9}|\u202e/u, where);
+      const tooWide = await page.$$eval(
+        "html, .card, .notice, dialog",
+        (boxes) => boxes.filter((box) => box.scrollWidth > box.clientWidth).length,
+      );
+      assert.equal(tooWide, 0, where);
+    };
+    for (const screen of ["now", "items", "item?key=claims/b", "queues", "workers", "events", "failures"]) {
+      await go(page, `marks/${screen}`);
+      await check(screen);
+    }
+    await page.getByRole("button", { name: /^Retry 1/ }).click();
+    await check("dialog");
+  });
+
+  test("below feature level 3 the older actions remain", async (t) => {
+    const node = spawn(binary, "dev --grpc-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 --max-feature-level 2".split(" "));
+    t.after(() => node.kill());
+    let log = "";
+    for (const output of [node.stdout, node.stderr])
+      output.on("data", (chunk) => {
+        log += chunk;
+      });
+    const url = await eventually(() => /http:\/\/[\d.:]+/.exec(log)?.[0] ?? assert.fail(log));
+    const call = async (path: string, body: object) =>
+      (
+        await fetch(`${url}/v1/boards/default/${path}`, {
+          method: "POST",
+          headers: { "Raftboard-As": "scout" },
+          body: JSON.stringify(body),
+        })
+      ).json();
+    const page = await open(t, `${url}/ui/#/default/queues`, "");
+    await see(page, "Queue rules need feature level 3");
+    await go(page, "default/items");
+    await fill(page, "Post an item", { key: "claims/a", value: "old" });
+    await confirm(page, "Posted claims/a");
+    for (const [how, body, screen, action, outcome] of [
+      ["fail", { reason: "no luck", park: true }, "failures", "Unpark 1 no luck", "Unparked 1 parked item"],
+      ["fail", { retry_after_ms: 3_600_000 }, "items?status=delayed", "Retry claims/a", "Ended the delay of claims/a"],
+      ["complete", {}, "item?key=claims/a", "Reopen claims/a", "Reopened claims/a"],
+    ] as const) {
+      await call(`claims/${(await call("claims", { key: "claims/a" })).lease}/${how}`, body);
+      await go(page, `default/${screen}`);
+      await fill(page, action);
+      assert.equal(await page.getByRole("button", { name: /^(Cancel|Edit)/, includeHidden: true }).count(), 0);
+      await confirm(page, outcome);
+    }
+  });
+}

@@ -1,0 +1,51 @@
+// What a user does on a page, for the tests.
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import axe from "axe-core";
+import type { BrowserContextOptions, Locator, Page } from "playwright-core";
+import { openTab, operator, origin, untilHealthy } from "./harness.ts";
+
+export const see = (within: Page | Locator, text: string | RegExp) => within.getByText(text).first().waitFor();
+export const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+export const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
+
+/** Every test fails on an exception, a policy violation or a request to another origin. */
+export async function open(t: TestContext, route: string, token = operator, options: BrowserContextOptions = {}) {
+  const { page, faults } = await openTab(route.startsWith("http") ? route : `${origin}/ui/#/${route}`, token, options);
+  t.after(async () => {
+    if ("passed" in t && !t.passed) t.diagnostic(`${faults}\n${(await page.innerText("body")).replace(/\s+/g, " ").slice(0, 2000)}`);
+    await page.close();
+    assert.deepEqual(faults, []);
+  });
+  return page;
+}
+
+export async function go(page: Page, route: string) {
+  await page.evaluate((hash) => location.assign(hash), `#/${route}`);
+  await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))));
+  await page.waitForSelector("main:has(.card):not(:has([aria-busy], [role=alert]))");
+}
+
+/** Confirms the open dialog. An election may interrupt that, and the user then confirms again. */
+export async function confirm(page: Page, outcome: string | RegExp) {
+  const unavailable = async () => {
+    const [response] = await Promise.all([
+      page.waitForResponse((r) => r.request().method() === "POST" && !r.request().postData()?.includes("dry_run")),
+      page.click("dialog .primary"),
+    ]);
+    return response.status() === 503;
+  };
+  if (await unavailable()) await untilHealthy().then(unavailable);
+  await see(page, outcome);
+}
+
+export async function audit(page: Page, name: string) {
+  if (process.env.UI_SCREENSHOTS) await page.screenshot({ path: `${process.env.UI_SCREENSHOTS}/${name}.png` });
+  if (await page.evaluate("!window.axe")) await page.evaluate(axe.source);
+  const violations = await page.evaluate<axe.Result[]>("axe.run({preload: false, resultTypes: ['violations']}).then((r) => r.violations)");
+  assert.deepEqual(
+    violations.map((v) => `${name}: ${v.id} ${v.nodes[0].html} ${v.nodes[0].failureSummary}`),
+    [],
+  );
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} scrolls sideways`);
+}
