@@ -13,6 +13,10 @@ type Order struct {
 	Records []history.Applied
 	calls   map[string][]int // by call_id
 	leases  *account         // once they were judged
+	queue   *queueModel      // of the board that was last judged
+
+	served   map[place]servedWaits
+	servedTo map[string][]*history.Applied // by call_id
 }
 
 // ByCall lists the commands that an operation caused, in order.
@@ -63,6 +67,7 @@ func (l life) compare(m life) int { return cmp.Or(cmp.Compare(l.node, m.node), c
 func Agree(h *history.History) (*Order, []Finding) {
 	first, found := merged(h.Applied)
 	order := inOneOrder(first)
+	order.findServed(h)
 	found = append(found, alongTheLog(order)...)
 	walks, more := walked(h, order)
 	found = append(found, more...)

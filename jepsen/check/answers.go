@@ -22,13 +22,14 @@ func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 	first, again := identities(a)
 	for i := range ops {
 		if op := &ops[i]; !op.Kind.Reads() {
-			found = append(found, answer(op, a.ByCall(op.CallID()), first, overHTTP)...)
+			found = append(found, answer(op, a, first, overHTTP)...)
 		}
 	}
 	return append(found, again...)
 }
 
-func answer(op *history.Op, records []*history.Applied, first map[place]*history.Applied, overHTTP bool) (found []Finding) {
+func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP bool) (found []Finding) {
+	records := a.ByCall(op.CallID())
 	var done []*history.Applied
 	var repeated *history.Applied // what was answered again under this operation's call_id
 	attempts, reported := map[identity]bool{}, false
@@ -49,6 +50,9 @@ func answer(op *history.Op, records []*history.Applied, first map[place]*history
 	}
 	if len(done) == 0 && op.Outcome == history.OK && repeated != nil {
 		done = append(done, repeated)
+	}
+	if op.Args.Wait > 0 {
+		done = confirmed(op, slices.Clone(a.servedTo[op.CallID()]), done)
 	}
 	if op.Kind == history.FileView {
 		done = lastLook(op, done)
@@ -167,6 +171,8 @@ func identities(a *Order) (origin map[place]*history.Applied, found []Finding) {
 			first[id] = r
 		case !r.Result.Replayed:
 			found = append(found, violation("S1", "a command that was applied at entry %d was applied again", was.Index).at(r.Index))
+		case a.concludes(was, r): // later repeats must get this answer
+			first[id] = r
 		case compact(was.Result) != compact(r.Result):
 			found = append(found, violation("S2", "the answer to a repeat is %v, the first one was %v",
 				compact(r.Result), compact(was.Result)).at(r.Index))

@@ -1,8 +1,11 @@
 package check
 
 import (
+	"cmp"
+	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
@@ -20,23 +23,30 @@ const (
 	longBacklog     = 1024 // the most items that a claim looks at under feature level 1
 )
 
-// queuedItem is a posted item that is not done.
+// queuedItem is a posted item.
 type queuedItem struct {
-	key          string
-	priority     uint32
-	needs        []string
-	delayedUntil int64 // 0 once the delay is certainly over
-	held, parked bool
+	key               string
+	priority          uint32
+	needs, after      []string
+	assignee          string
+	delayedUntil      int64 // 0 once the delay is certainly over
+	parked, cancelled bool
+	wasReady          bool // it is a last step, and was ready before a further item was posted
 }
 
 // queueModel is a plain list of items, searched in full for every claim. It follows the operations
-// of the work workload, so it knows nothing of waiting claims, reopening, deleting or purging.
+// of the work workload, so it knows nothing of deleting or purging.
 type queueModel struct {
+	board      string
 	leased     []string      // the patterns of the leased namespaces
-	items      []*queuedItem // in the order of posting
+	all        []*queuedItem // in the order of posting
+	items      []*queuedItem // those that are not done
 	byKey      map[string]*queuedItem
-	done       map[string]bool
+	held, done map[string]bool
 	delayed    []*queuedItem
+	rules      []*queueRule
+	waiting    map[string]*history.Applied // by loop: a claim that certainly still waits
+	withdrawn  map[leaseName]bool          // the leases that a cancel ended
 	graceUntil int64
 	met        map[State]int
 	found      []Finding
@@ -45,8 +55,18 @@ type queueModel struct {
 // Claims compares every claim on a board with a model of its queue. Q8: the answer is "nothing to
 // claim" only if no matching item is claimable. Q9: no item is granted before its prerequisites
 // are done and its delay is over. Q10: a claim by pattern gets a matching item, and no claimable
-// match has a more urgent priority. It also counts the states that the run met.
+// match has a more urgent priority. Q11 to Q15: cancels, queue rules, assignees and last steps
+// hold. It also counts the states that the run met.
+//
+// What it finds is kept with A: asking again costs nothing.
 func Claims(board string, a *Order) (map[State]int, []Finding) {
+	if a.queue == nil || a.queue.board != board {
+		a.queue = followQueue(board, a)
+	}
+	return maps.Clone(a.queue.met), slices.Clone(a.queue.found)
+}
+
+func followQueue(board string, a *Order) *queueModel {
 	windows, _ := Leases(a)
 	endedAt := map[place][]*Window{}
 	for _, w := range windows {
@@ -54,30 +74,82 @@ func Claims(board string, a *Order) (map[State]int, []Finding) {
 			endedAt[w.ended] = append(endedAt[w.ended], w)
 		}
 	}
-	q := &queueModel{byKey: map[string]*queuedItem{}, done: map[string]bool{}, met: map[State]int{}}
+	q := &queueModel{board: board, byKey: map[string]*queuedItem{}, held: map[string]bool{}, done: map[string]bool{},
+		waiting: map[string]*history.Applied{}, withdrawn: map[leaseName]bool{}, met: map[State]int{}}
+	var last int64 // the board time of the last command at which deadlines passed
 	for i := range a.Records {
 		r := &a.Records[i]
+		at := placeOf(r)
 		if r.Command.GetLead() != nil {
-			q.graceUntil = a.leases.graceEnds[placeOf(r)]
+			q.graceUntil = a.leases.graceEnds[at]
+			q.elected(r)
 			continue
 		}
+		q.checkWaits(r, last)
+		last = r.T
 		q.endDelays(r.T)
-		for _, w := range endedAt[placeOf(r)] {
-			if it := q.byKey[w.Key]; it != nil {
-				it.held, it.parked = false, w.Parked
-			}
-		}
+		q.endLeases(endedAt[at], true)
+		q.serve(a.served[at].before)
+		q.endLeases(endedAt[at], false)
 		switch create := r.Command.GetBoardCreate(); {
 		case create.GetName() == board && r.OK():
 			q.leased = patternsOf(create.GetSettings(), boardpb.Mode_MODE_LEASED)
-		case r.Command.Board != board || r.Result.Replayed:
-		case r.OK():
-			q.apply(r)
-		case r.Command.GetClaimNext() != nil && r.Result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT:
-			q.checkNothing(r)
+		case r.Command.Board == board:
+			q.follow(r, a.leases.selected[at])
+		}
+		q.serve(a.served[at].after)
+		if next := r.NextClaim(); next != nil && r.OK() && r.Command.Board == board {
+			q.follow(next, selected{})
 		}
 	}
-	return q.met, q.found
+	return q
+}
+
+// endLeases follows the leases that time ended before a command, or those that the command ended.
+func (q *queueModel) endLeases(windows []*Window, byTime bool) {
+	for _, w := range windows {
+		it := q.byKey[w.Key]
+		if it == nil || byTime != (w.Cause == causeExpired || w.Cause == causeTimeLimit) {
+			continue
+		}
+		delete(q.held, w.Key)
+		it.parked = w.Parked
+		switch w.Cause {
+		case causeTimeLimit:
+			q.met[TimedOut]++
+		case causeCancelled:
+			q.withdrawn[leaseName{w.Key, w.Generation}] = true
+		}
+	}
+}
+
+func (q *queueModel) serve(grants []*history.Applied) {
+	for _, g := range grants {
+		delete(q.waiting, g.Command.Loop)
+		q.apply(g, selected{})
+	}
+}
+
+// follow takes a command of the board, whatever its answer.
+func (q *queueModel) follow(r *history.Applied, taken selected) {
+	c, outcome := r.Command, r.Result.Outcome
+	if c.GetWaitCancel() != nil || c.GetLoopClose() != nil {
+		delete(q.waiting, cmp.Or(c.GetLoopClose().GetLoop(), c.Loop))
+	}
+	switch {
+	case r.Result.Replayed:
+	case r.OK():
+		q.apply(r, taken)
+	case beginsToWait(r):
+		q.waiting[c.Loop] = r
+		q.checkNothing(r, r.T)
+	case c.GetClaimNext() != nil && outcome == boardpb.Outcome_OUTCOME_TIMEOUT, c.GetClaim() != nil && outcome == boardpb.Outcome_OUTCOME_NOT_READY:
+		q.checkNothing(r, r.T)
+	case c.GetCancelItems() != nil && r.Result.Code == boardpb.Code_CODE_WRONG_STATE:
+		q.cancelRefused(r, c.GetCancelItems().Items.GetPattern())
+	case c.GetComplete() != nil && q.withdrawn[leaseName{c.GetComplete().Key, c.GetComplete().Generation}]:
+		q.met[CancelWon]++
+	}
 }
 
 // patternsOf lists the namespaces that have a mode.
@@ -93,13 +165,16 @@ func patternsOf(s *boardpb.BoardSettings, mode boardpb.Mode) (patterns []string)
 // matchesAny handles patterns without "**". It shares no code with the board's own matching.
 func matchesAny(key string, patterns ...string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		if prefix, _, _ := strings.Cut(pattern, "*"); !strings.HasPrefix(key, prefix) {
+			return false // much quicker, and true of most keys
+		}
 		ok, err := path.Match(pattern, key)
 		return ok && err == nil
 	})
 }
 
 // apply follows an accepted command.
-func (q *queueModel) apply(r *history.Applied) {
+func (q *queueModel) apply(r *history.Applied, taken selected) {
 	switch o := r.Command.Op.(type) {
 	case *boardpb.Command_Set:
 		q.post(&boardpb.Item{Key: o.Set.Key}, r.T)
@@ -114,26 +189,38 @@ func (q *queueModel) apply(r *history.Applied) {
 			q.post(item, r.T)
 		}
 	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext:
-		if it := q.byKey[r.Result.Key]; it != nil {
+		if it := q.byKey[r.Result.Key]; it != nil && !r.Result.Renewed {
 			q.checkGrant(r, it)
-			it.held = true
+			q.checkSteered(r, it)
+			q.held[it.key] = true
 		}
 	case *boardpb.Command_Fail:
 		if it := q.byKey[o.Fail.Key]; it != nil && !it.parked {
 			q.delay(it, r.T, o.Fail.RetryAfterMs)
 		}
+	case *boardpb.Command_Release:
+		if it := q.byKey[o.Release.Key]; it != nil && !it.parked && o.Release.RetryAfterMs > 0 {
+			q.delay(it, r.T, o.Release.RetryAfterMs)
+			q.met[Postponed]++
+		}
+	case *boardpb.Command_CancelItems:
+		q.cancel(r, taken)
+	case *boardpb.Command_RetryItems:
+		q.retry(r, taken)
+	case *boardpb.Command_EditItems:
+		q.edit(r, o.EditItems, taken)
+	case *boardpb.Command_QueueSet:
+		q.setRule(o.QueueSet)
 	case *boardpb.Command_Unpark:
 		if it := q.byKey[o.Unpark.Key]; it != nil {
 			it.parked = false
 		}
 	case *boardpb.Command_Complete:
+		if it := q.byKey[o.Complete.Key]; it != nil && it.cancelled || q.withdrawn[leaseName{o.Complete.Key, o.Complete.Generation}] {
+			q.report(r, violation("Q11", "%s was completed under generation %d after it had been cancelled", o.Complete.Key, o.Complete.Generation))
+		}
 		q.done[o.Complete.Key] = true
 		q.items = slices.DeleteFunc(q.items, func(it *queuedItem) bool { return it.key == o.Complete.Key })
-		if next := r.NextClaim(); next != nil && next.OK() {
-			q.apply(next)
-		} else if next != nil && next.Result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT {
-			q.checkNothing(next)
-		}
 	}
 }
 
@@ -141,7 +228,8 @@ func (q *queueModel) post(item *boardpb.Item, now int64) {
 	if q.byKey[item.Key] != nil || !matchesAny(item.Key, q.leased...) {
 		return
 	}
-	it := &queuedItem{key: item.Key, priority: defaultPriority, needs: item.Needs}
+	it := &queuedItem{key: item.Key, priority: defaultPriority, needs: item.Needs, after: item.After, assignee: item.Assignee}
+	q.noteReady(it.key)
 	q.delay(it, now, item.DelayMs)
 	if item.Priority != nil {
 		it.priority = *item.Priority
@@ -149,7 +237,7 @@ func (q *queueModel) post(item *boardpb.Item, now int64) {
 	if q.unmetNeed(it) != "" {
 		q.met[Blocked]++
 	}
-	q.items, q.byKey[it.key] = append(q.items, it), it
+	q.all, q.items, q.byKey[it.key] = append(q.all, it), append(q.items, it), it
 }
 
 func (q *queueModel) delay(it *queuedItem, now, ms int64) {
@@ -178,17 +266,29 @@ func (q *queueModel) unmetNeed(it *queuedItem) string {
 	return ""
 }
 
+// claimable leaves out what obstacles lists.
 func (q *queueModel) claimable(it *queuedItem) bool {
-	return !it.held && !it.parked && it.delayedUntil == 0 && q.unmetNeed(it) == ""
+	return !it.parked && !it.cancelled && it.delayedUntil == 0 && q.unmetNeed(it) == "" && !q.held[it.key]
 }
 
-func (q *queueModel) checkNothing(r *history.Applied) {
-	pattern := r.Command.GetClaimNext().Pattern
+// checkNothing judges a claim that had got nothing by a board time.
+func (q *queueModel) checkNothing(r *history.Applied, now int64) {
+	pattern := cmp.Or(r.Command.GetClaimNext().GetPattern(), r.Command.GetClaim().GetKey())
+	met := map[State]bool{}
 	for _, it := range q.items {
-		if q.claimable(it) && matchesAny(it.key, pattern) {
-			q.report(r, violation("Q8", "a claim of %s found nothing, although %s was claimable", pattern, it.key))
-			return
+		if !matchesAny(it.key, pattern) || !q.claimable(it) {
+			continue
 		}
+		switch obstacles := q.obstacles(it, r.Command.Actor.GetPrincipal(), now); {
+		case len(obstacles) == 0:
+			q.report(r, violation("Q8", "a claim of %s had found nothing at %d, although %s was claimable", pattern, now, it.key))
+			return
+		case len(obstacles) == 1 && obstacles[0].met != "":
+			met[obstacles[0].met] = true
+		}
+	}
+	for state := range met {
+		q.met[state]++
 	}
 }
 
@@ -212,7 +312,7 @@ func (q *queueModel) checkGrant(r *history.Applied, granted *queuedItem) {
 		case it == granted && ahead > longBacklog:
 			q.met[BehindBacklog]++
 		case it.priority > granted.priority || !q.claimable(it):
-		case it.priority < granted.priority && matchesAny(it.key, next.Pattern):
+		case it.priority < granted.priority && matchesAny(it.key, next.Pattern) && len(q.obstacles(it, r.Command.Actor.GetPrincipal(), r.T)) == 0:
 			q.report(r, violation("Q10", "%s was granted with priority %d, although %s was claimable with priority %d",
 				granted.key, granted.priority, it.key, it.priority))
 			return

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -42,7 +43,7 @@ func Demanded(run history.Run) Demand {
 		}
 	case "work":
 		d.Kinds = []history.Kind{history.Post, history.ClaimNext, history.Partial, history.Complete}
-		d.States = append([]State{Renewed, BehindBacklog}, workStates(run, 80)...)
+		d.States = slices.Concat([]State{Renewed, BehindBacklog}, workStates(run, 80), steeringStates())
 	case "retry":
 		d.Kinds = []history.Kind{history.Append, history.Set}
 		d.States = []State{Resent, Conflicted, BodyReused}
@@ -124,6 +125,8 @@ func statesOf(nemesis, workload string) []State {
 		return []State{Installed, ResentAcross}
 	case nemesis == "compaction":
 		return []State{Installed}
+	case nemesis == "transfer" && workload == "work":
+		return []State{LeaderChange, RateOverElection}
 	case nemesis == "transfer", nemesis == "handover":
 		return []State{LeaderChange}
 	case nemesis == "replay":

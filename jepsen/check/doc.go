@@ -19,7 +19,8 @@
 //	Leases     a second, naive account of who held what when (L1 to L5, L7, Q2)
 //	Holders    leases in real time, and by what their holders believed (L2, L5 to L9)
 //	Work       posted items are done once and nothing is lost (Q1, Q3 to Q6)
-//	Claims     claims get what a plain model of the queue says is claimable (Q8 to Q10)
+//	Claims     claims get what a plain model of the queue says is claimable (Q8 to Q10),
+//	           under cancels, rules, assignees and last steps too (Q11 to Q15)
 //	Outside    what guards itself by generations alone took no older one (Q2, L1)
 //	Operations members came and went, and nothing was lost (B1 to B5)
 //	Authors    who wrote what, and that claiming otherwise changes nothing (I1, I2)

@@ -84,6 +84,7 @@ type expected struct {
 	byRev   map[uint64][]*history.Applied
 	must    []must // in the order of revs
 	expired map[leaseName]*Window
+	overran map[leaseName]*Window // ended by their time limits
 	parked  map[leaseName]*Window
 	last    uint64 // the last rev that a command of the board names
 	order   *Order
@@ -117,7 +118,11 @@ func (n leaseName) compare(m leaseName) int {
 
 func newExpected(board string, a *Order, windows []*Window) *expected {
 	x := &expected{byRev: map[uint64][]*history.Applied{}, expired: map[leaseName]*Window{}, parked: map[leaseName]*Window{}, order: a, board: board,
-		told: map[spot]*boardpb.Event{}}
+		overran: map[leaseName]*Window{}, told: map[spot]*boardpb.Event{}}
+	Leases(a) // it works out which items each cancel, retry and edit took
+	for _, g := range a.allServed() {
+		x.byRev[g.Result.Rev] = append(x.byRev[g.Result.Rev], g)
+	}
 	for i := range a.Records {
 		r := &a.Records[i]
 		compact := r.Command.GetBoardCompact()
@@ -136,10 +141,14 @@ func newExpected(board string, a *Order, windows []*Window) *expected {
 			x.oldest = append(x.oldest, r.Result.OldestRev)
 		}
 		x.must = append(x.must, leaves(r)...)
+		x.must = append(x.must, leavesSteered(r, a.leases.selected[placeOf(r)])...)
 	}
 	for _, w := range windows {
 		if w.Board == board && w.Cause == causeExpired {
 			x.expired[leaseName{w.Key, w.Generation}] = w
+		}
+		if w.Board == board && w.Cause == causeTimeLimit {
+			x.overran[leaseName{w.Key, w.Generation}] = w
 		}
 		if w.Board == board && w.Parked {
 			x.parked[leaseName{w.Key, w.Generation}] = w
@@ -191,6 +200,25 @@ func leaves(r *history.Applied) []must {
 	return leavesOne(r, r.Command.Op, r.Result)
 }
 
+// leavesSteered lists the event of a changed rule, or of each item that a cancel, a retry or an edit took.
+func leavesSteered(r *history.Applied, taken selected) (all []must) {
+	keys, kinds := taken.all(), []boardpb.Kind{boardpb.Kind_KIND_CANCEL}
+	switch o := r.Command.Op.(type) {
+	case *boardpb.Command_RetryItems:
+		kinds = []boardpb.Kind{boardpb.Kind_KIND_UNPARK, boardpb.Kind_KIND_REOPEN}
+	case *boardpb.Command_EditItems:
+		kinds = []boardpb.Kind{boardpb.Kind_KIND_EDIT}
+	case *boardpb.Command_QueueSet:
+		if r.Result.GetTally().GetChanged() > 0 {
+			keys, kinds = []string{o.QueueSet.Pattern}, []boardpb.Kind{boardpb.Kind_KIND_QUEUE_SET}
+		}
+	}
+	for _, key := range keys {
+		all = append(all, must{by: r, kinds: kinds, key: key})
+	}
+	return all
+}
+
 // leavesOne is of an operation that stands alone or in a txn.
 func leavesOne(r *history.Applied, op any, res *boardpb.Result) []must {
 	m := must{by: r, key: res.Key}
@@ -233,8 +261,10 @@ func (m *must) is(e *boardpb.Event) bool {
 }
 
 // ofTime events are not from the command that made time pass.
-func ofTime(k boardpb.Kind) bool {
-	switch k {
+func ofTime(e *boardpb.Event) bool {
+	switch e.Kind {
+	case boardpb.Kind_KIND_FAIL:
+		return e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT
 	case boardpb.Kind_KIND_LEASE_EXPIRED, boardpb.Kind_KIND_PARK, boardpb.Kind_KIND_LOOP_END, boardpb.Kind_KIND_BOARD_CREATE,
 		boardpb.Kind_KIND_BOARD_SET, boardpb.Kind_KIND_COMPACTION:
 		return true
@@ -262,7 +292,7 @@ func (x *expected) gather(s *stream) (found []Finding) {
 			continue
 		}
 		x.head = max(x.head, e.Rev)
-		if !ofTime(e.Kind) && !slices.ContainsFunc(x.byRev[e.Rev], func(r *history.Applied) bool { return caused(r, e) }) {
+		if !ofTime(e) && !slices.ContainsFunc(x.byRev[e.Rev], func(r *history.Applied) bool { return caused(r, e) }) {
 			found = append(found, violation("F7", "watcher %s was told of a %v of %s at rev %d that was never applied", s.watcher, kindWord(e.Kind), e.Key, e.Rev))
 			continue
 		}

@@ -39,6 +39,9 @@ func FiguresOf(h *history.History, a *Order) (f Figures) {
 			f.Posted++
 		}
 	}
+	for _, g := range a.allServed() {
+		f.count(g)
+	}
 	if n := f.Sets + f.Conflicts; n > 0 {
 		f.ConflictRate = float64(f.Conflicts) / float64(n)
 	}

@@ -14,6 +14,9 @@ const (
 	causeExpired  = "expired"
 	causeTakeover = "takeover"
 	causeOverlap  = "overlapped" // another was granted the key: L3
+
+	causeCancelled = "cancelled"
+	causeTimeLimit = "time limit"
 )
 
 // Window is one grant of a key: who held it, from when to when, in board time.
@@ -36,10 +39,14 @@ type Window struct {
 	renewals       []renewal // the grant first
 
 	duration, own int64
+	timeLimit     int64 // in ms from the grant on; 0: none
 	grantSeq      uint64
 	letGo         bool
 	partial       []string // what was stored under it, as references
 }
+
+// unconfirmed tells that the grant went to a waiting claim, whose caller has not claimed the key again.
+func (w *Window) unconfirmed() bool { return w.letGo && w.own-w.From < w.duration }
 
 // spell is a stretch of board time.
 type spell struct{ from, to int64 }
@@ -69,6 +76,9 @@ type account struct {
 	loops      map[string]*loopState
 	overdue    []overdue
 	trials     trials
+	items      map[slot]*postedItem
+	posted     []*postedItem // the same, in order
+	selected   map[place]selected
 	windows    []*Window
 	found      []Finding
 }
@@ -85,9 +95,9 @@ func Leases(a *Order) ([]*Window, []Finding) {
 		return a.leases.windows, a.leases.found
 	}
 	acc := &account{grace: defaultGrace, live: map[slot]*Window{}, top: map[slot]uint64{}, loops: map[string]*loopState{},
-		trials: newTrials(), graceEnds: map[place]int64{}}
+		trials: newTrials(), graceEnds: map[place]int64{}, items: map[slot]*postedItem{}, selected: map[place]selected{}}
 	for i := range a.Records {
-		acc.apply(&a.Records[i])
+		acc.apply(&a.Records[i], a.served[placeOf(&a.Records[i])])
 	}
 	for _, w := range acc.live {
 		w.Due = acc.due(acc.until(w))
@@ -100,7 +110,7 @@ func (acc *account) say(checker, format string, args ...any) {
 	acc.found = append(acc.found, violation(checker, format, args...).causedBy(acc.at))
 }
 
-func (acc *account) apply(a *history.Applied) {
+func (acc *account) apply(a *history.Applied, waits servedWaits) {
 	acc.at = a
 	if a.T < acc.t {
 		acc.say("L4", "board time fell from %d to %d", acc.t, a.T)
@@ -119,6 +129,7 @@ func (acc *account) apply(a *history.Applied) {
 		acc.countEntry()
 	}
 	acc.expire()
+	acc.serve(waits.before)
 	if a.OK() {
 		acc.done(c, c.Op, r)
 	} else if !r.Replayed {
@@ -127,6 +138,18 @@ func (acc *account) apply(a *history.Applied) {
 	if l := acc.loops[c.Loop]; l != nil && (r.Replayed || !neverRan(r)) {
 		l.floor = max(l.floor, c.Floor)
 	}
+	acc.serve(waits.after)
+}
+
+// serve follows the grants to waiting claims. The feed does not say which attempt each one is, so
+// that is checked when the holder confirms it.
+func (acc *account) serve(grants []*history.Applied) {
+	during := acc.at
+	for _, g := range grants {
+		acc.at, g.Result.Attempts = g, acc.trials.tries[slot{g.Command.Board, g.Result.Key}]+1
+		acc.lease(g.Command, plainOp(g.Command), g.Result)
+	}
+	acc.at = during
 }
 
 // due is when a deadline passes (SPEC F-4).
@@ -150,7 +173,10 @@ func (acc *account) until(w *Window) int64 {
 func (acc *account) expire() {
 	deadlines := len(acc.loops) + len(acc.live)
 	for s, w := range acc.live {
-		if acc.t >= acc.due(acc.until(w)) {
+		if w.timeLimit > 0 && acc.t >= acc.due(w.From+w.timeLimit) && w.From+w.timeLimit <= acc.until(w) {
+			acc.end(s, causeTimeLimit)
+			acc.allowLateRecord(w, deadlines)
+		} else if acc.t >= acc.due(acc.until(w)) {
 			acc.end(s, causeExpired)
 			acc.allowLateRecord(w, deadlines)
 		} else if acc.t >= acc.until(w) {
@@ -181,6 +207,16 @@ func (acc *account) done(c *boardpb.Command, op any, r *boardpb.Result) {
 		acc.trials.declared(o.BoardSet.Name, o.BoardSet.Settings)
 	case *boardpb.Command_Unpark:
 		acc.unparked(slot{c.Board, o.Unpark.Key})
+	case *boardpb.Command_Enqueue:
+		for _, item := range o.Enqueue.Items {
+			acc.post(slot{c.Board, item.Key}, item.Needs)
+		}
+	case *boardpb.Command_CancelItems:
+		acc.cancel(c.Board, o.CancelItems)
+	case *boardpb.Command_RetryItems:
+		acc.retry(c.Board, o.RetryItems)
+	case *boardpb.Command_EditItems:
+		acc.edit(c.Board, o.EditItems)
 	case *boardpb.Command_BoardDelete:
 		for s := range acc.live {
 			if s.board == o.BoardDelete.Name {
@@ -261,6 +297,7 @@ func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
 			acc.sameEnd(w, r)
 		}
 	case *boardpb.Set:
+		acc.post(slot{c.Board, o.Key}, nil)
 		acc.fenced(c, o.Fence)
 		acc.written(c, o.Key, o.Generation, o.ForClaim, r)
 	case *boardpb.Append:
@@ -271,6 +308,9 @@ func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
 	case *boardpb.Complete:
 		acc.guarded(c, o.Key, o.Generation, "Q2", "complete")
 		acc.end(slot{c.Board, o.Key}, "completed")
+		if it := acc.items[slot{c.Board, o.Key}]; it != nil {
+			it.done = true
+		}
 		if history.NextGrant(r) != "" {
 			acc.lease(c, o.Next, r.Results[0])
 		}
@@ -279,8 +319,8 @@ func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
 		acc.end(slot{c.Board, o.Key}, "failed")
 	case *boardpb.Release:
 		acc.guarded(c, o.Key, o.Generation, "L2", "release")
-		if s := (slot{c.Board, o.Key}); o.Refund && acc.trials.tries[s] > 0 {
-			acc.trials.tries[s]--
+		if o.Refund || o.RetryAfterMs > 0 {
+			acc.trials.refund(slot{c.Board, o.Key})
 		}
 		acc.end(slot{c.Board, o.Key}, "released")
 	case *boardpb.ForceRelease:
@@ -299,6 +339,9 @@ func (acc *account) raise(s slot, generation uint64) {
 func (acc *account) granted(c *boardpb.Command, s slot, duration *int64, takeover bool, r *boardpb.Result) {
 	w, me := acc.live[s], c.Actor.GetPrincipal()
 	if r.Renewed && w != nil && w.Generation == r.Generation && w.Owner == me && w.Loop == c.Loop {
+		if w.unconfirmed() {
+			acc.sameAttempt(s, r)
+		}
 		acc.renew(w, duration)
 		w.letGo, w.grantSeq = false, c.Seq // it is worked on again
 		acc.sameEnd(w, r)
@@ -316,6 +359,10 @@ func (acc *account) granted(c *boardpb.Command, s slot, duration *int64, takeove
 	w = &Window{Board: s.board, Key: s.key, Generation: r.Generation, Owner: me, Loop: c.Loop,
 		Op: history.OpOf(c.CallId), From: acc.t, duration: r.DurationMs, own: acc.t + r.DurationMs, grantSeq: c.Seq, granted: placeOf(acc.at),
 		renewals: []renewal{{acc.at, r.DurationMs}}}
+	if ms := confirmMs(c); ms > 0 && ms < w.duration {
+		w.own, w.letGo = acc.t+ms, true
+	}
+	w.timeLimit = max(c.GetClaim().GetTimeLimitMs(), c.GetClaimNext().GetTimeLimitMs(), c.GetComplete().GetNext().GetTimeLimitMs())
 	acc.live[s], acc.windows = w, append(acc.windows, w)
 	acc.sameEnd(w, r)
 }

@@ -11,11 +11,12 @@ import (
 type trials struct {
 	most   map[string][]*boardpb.Namespace // by board: the namespaces that say how often
 	tries  map[slot]uint32
+	before map[slot]uint32 // those of the tries that were made before a done item was retried
 	parked map[slot]bool
 }
 
 func newTrials() trials {
-	return trials{most: map[string][]*boardpb.Namespace{}, tries: map[slot]uint32{}, parked: map[slot]bool{}}
+	return trials{most: map[string][]*boardpb.Namespace{}, tries: map[slot]uint32{}, before: map[slot]uint32{}, parked: map[slot]bool{}}
 }
 
 // declared takes over the table of a board.
@@ -48,20 +49,33 @@ func (acc *account) tried(s slot, r *boardpb.Result) {
 		return
 	}
 	acc.trials.tries[s]++
-	switch {
-	case acc.trials.parked[s]:
+	if acc.trials.parked[s] {
 		acc.say("Q7", "%s was granted as generation %d, and it is parked", s.key, r.Generation)
 		acc.trials.parked[s] = false
-	case r.Attempts != acc.trials.tries[s]:
+		return
+	}
+	acc.sameAttempt(s, r)
+}
+
+// sameAttempt holds an answer to the count of attempts.
+func (acc *account) sameAttempt(s slot, r *boardpb.Result) {
+	if acc.trials.limit(s) > 0 && r.Attempts != acc.trials.tries[s] {
 		acc.say("Q7", "generation %d of %s is said to be attempt %d, and it is attempt %d", r.Generation, s.key, r.Attempts, acc.trials.tries[s])
 	}
 }
 
-// gaveBack: an item that was tried out is parked.
+func (tr *trials) reset(s slot) { tr.parked[s], tr.tries[s], tr.before[s] = false, 0, 0 }
+
+func (tr *trials) refund(s slot) { tr.tries[s] -= min(tr.tries[s], 1) }
+
+// gaveBack: an item that was tried out is parked. A grant that nobody confirmed was no attempt.
 func (acc *account) gaveBack(s slot, w *Window) {
+	if w.unconfirmed() && (w.Cause == causeExpired || w.Cause == causeTimeLimit || w.Cause == "loop closed") {
+		acc.trials.refund(s)
+	}
 	switch w.Cause {
-	case causeExpired, "failed", "released", "loop closed":
-		if most := acc.trials.limit(s); most > 0 && acc.trials.tries[s] >= most {
+	case causeExpired, causeTimeLimit, "failed", "released", "loop closed":
+		if most := acc.trials.limit(s); most > 0 && acc.trials.tries[s] >= acc.trials.before[s]+most {
 			acc.trials.parked[s], w.Parked = true, true
 		}
 	}
@@ -71,7 +85,7 @@ func (acc *account) unparked(s slot) {
 	if !acc.trials.parked[s] {
 		acc.say("Q7", "%s was unparked, and it was not parked", s.key)
 	}
-	acc.trials.parked[s], acc.trials.tries[s] = false, 0
+	acc.trials.reset(s)
 }
 
 // saidParked: who is told that an item is parked was told the truth.

@@ -40,6 +40,11 @@ const (
 func Sometimes(h *history.History, a *Order) map[State]int {
 	n, _ := Claims(h.Run.Board, a)
 	n[LongOwnedList] = longOwnedLists(h.Run.Board, a)
+	for _, g := range a.allServed() {
+		if n[Served]++; len(g.Result.Previous) > 0 {
+			n[Reclaim]++
+		}
+	}
 	began := false
 	for i := range a.Records {
 		r := &a.Records[i]
@@ -198,7 +203,7 @@ type Demand struct {
 func Valid(h *history.History, a *Order, d Demand) (found []Finding) {
 	met := Sometimes(h, a)
 	for _, s := range d.States {
-		if met[s] == 0 {
+		if met[s] == 0 && !outOfReach(h, s) {
 			found = append(found, invalid("the run met no %s", s))
 		}
 	}

@@ -239,15 +239,16 @@ func (x *expected) anywhere(events map[spot]*boardpb.Event, m *must) bool {
 // endings checks what a stream said of leases that ended by themselves, and of items that were
 // parked then: each once, at its time, and none beside them.
 func (x *expected) endings(s *stream) []Finding {
-	return append(x.toldOnce(s, boardpb.Kind_KIND_LEASE_EXPIRED, "L3", "expired", x.expired),
-		x.toldOnce(s, boardpb.Kind_KIND_PARK, "Q7", "was parked", x.parked)...)
+	return slices.Concat(x.toldOnce(s, boardpb.Kind_KIND_LEASE_EXPIRED, "L3", "expired", x.expired),
+		x.toldOnce(s, boardpb.Kind_KIND_FAIL, "Q16", "exceeded its time limit", x.overran),
+		x.toldOnce(s, boardpb.Kind_KIND_PARK, "Q7", "was parked", x.parked))
 }
 
 func (x *expected) toldOnce(s *stream, kind boardpb.Kind, checker, what string, want map[leaseName]*Window) (found []Finding) {
 	gone := map[leaseName]bool{}
 	for _, p := range x.between(s.first.rev, s.last.rev) {
 		e := s.events[p]
-		if e.GetKind() != kind {
+		if e.GetKind() != kind || !ofTime(e) {
 			continue
 		}
 		name := leaseName{e.Key, e.Generation}

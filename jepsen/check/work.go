@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 type item struct {
 	key        string
 	posted     bool
+	cancelled  bool               // and not retried since
 	completes  []*history.Applied // accepted, since the last reopening
 	late       []*history.Applied // refused because the lease was lost
 	acked      []uint64           // operations that were told "ok"
@@ -24,7 +26,7 @@ type item struct {
 // Work checks W5 on the whole history. Q1: an item is completed at most once, and every
 // acknowledged completion stands. Q3: a posted item is never lost, nor is what its workers
 // stored. L9: nobody who works and renews loses an item. Q4: one result, and all readers agree on it. Q5: a late complete stores nothing,
-// and its successor's stands. Q6: all items are done within the bound after the heal.
+// and its successor's stands. Q6: all items are done or cancelled within the bound after the heal.
 func Work(h *history.History, a *Order, windows []*Window) (found []Finding) {
 	items := collect(h, a, windows)
 	var keys []string
@@ -58,14 +60,17 @@ func faithful(h *history.History, windows []*Window) (found []Finding) {
 	}
 	for i := range h.Ops {
 		switch op := &h.Ops[i]; {
-		case op.Kind == history.ClaimNext && op.Outcome == history.OK, op.Result.Next != "":
+		case op.Kind == history.ClaimNext && op.Outcome == history.OK, op.Kind == history.Claim && op.Outcome == history.OK, op.Result.Next != "":
 			granted[op.ID] = op
-		case op.Kind == history.Fail && op.Outcome != history.OK:
+		case (op.Kind == history.Fail || op.Kind == history.Release) && op.Outcome != history.OK:
 			givenUp[leaseName{op.Key, op.Args.Generation}] = true
 		}
 	}
 	for _, w := range windows {
 		op := granted[w.Op]
+		if op != nil && op.Args.Wait > 0 && (leaseName{cmp.Or(op.Key, op.Result.Key), op.Result.Generation}) != (leaseName{w.Key, w.Generation}) {
+			continue // an offer that lapsed before the client could confirm it
+		}
 		if w.Board == h.Run.Board && w.Cause == causeExpired && op != nil && !absent[op.Client] &&
 			!givenUp[leaseName{w.Key, w.Generation}] && !hampered(h, op.Invoke, w.Ended) {
 			found = append(found, violation("L9", "%s worked on %s and renewed it, and generation %d ran out at %d",
@@ -95,6 +100,7 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 		}
 		return items[key]
 	}
+	Leases(a) // it works out which items each cancel and retry took
 	posts := map[string]bool{}
 	for _, op := range h.Ops {
 		switch {
@@ -128,7 +134,7 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 			it := get(o.Complete.Key)
 			if r.OK() {
 				it.completes = append(it.completes, r)
-			} else if lost(r.Result) {
+			} else if lost(r.Result) || takenAway(r.Result) {
 				it.late = append(it.late, r)
 			}
 			if next := r.NextClaim(); next != nil && next.OK() {
@@ -138,8 +144,20 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 			if r.OK() {
 				get(o.Reopen.Key).completes = nil
 			}
+		case *boardpb.Command_CancelItems:
+			for _, key := range a.leases.selected[placeOf(r)].all() {
+				get(key).cancelled = true
+			}
+		case *boardpb.Command_RetryItems:
+			for _, key := range a.leases.selected[placeOf(r)].all() {
+				it := get(key)
+				if len(it.completes) == 1 { // more of them stay, for Q1
+					it.completes = nil
+				}
+				it.cancelled = false
+			}
 		case *boardpb.Command_Claim, *boardpb.Command_ClaimNext:
-			if r.OK() && r.Result.Key != "" && !r.Result.Renewed {
+			if r.OK() && r.Result.Key != "" { // also a renewal: that is how a waiting claim confirms its grant
 				get(r.Result.Key).claimed(r)
 			}
 		}
@@ -155,6 +173,12 @@ func collect(h *history.History, a *Order, windows []*Window) map[string]*item {
 
 func lost(r *boardpb.Result) bool {
 	return !r.Replayed && (r.Code == boardpb.Code_CODE_STALE_LEASE || r.Code == boardpb.Code_CODE_LEASE_EXPIRED)
+}
+
+// takenAway tells a refusal of a holder whose item was cancelled, or whose time limit was over.
+func takenAway(r *boardpb.Result) bool {
+	cause := r.GetYourLease().GetCause()
+	return !r.Replayed && (cause == boardpb.EndedBy_ENDED_BY_CANCELLED || cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT)
 }
 
 func (it *item) claimed(r *history.Applied) {
@@ -217,7 +241,7 @@ func (it *item) lateOnes(h *history.History) (found []Finding) {
 }
 
 func (it *item) inTime(h *history.History) (found []Finding) {
-	if !it.posted {
+	if !it.posted || it.cancelled {
 		return nil
 	}
 	limit := h.Run.Healed + h.Run.Bound
@@ -274,6 +298,9 @@ type final struct {
 func (f *final) has(it *item) []Finding {
 	if f.entries[it.key] == nil {
 		return []Finding{violation("Q3", "%s does not see the posted item %s", f.reader, it.key)}
+	}
+	if l := f.leases[it.key]; it.cancelled != l.GetCancelled() || it.cancelled && l.ResultRef != "" {
+		return []Finding{violation("Q11", "%s sees %s as %v with result %q; by the log, cancelled is %v", f.reader, it.key, l.Status(), l.GetResultRef(), it.cancelled)}
 	}
 	if len(it.completes) != 1 {
 		return nil

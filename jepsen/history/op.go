@@ -42,6 +42,11 @@ const (
 	Force     Kind = "force_release" // by an operator
 	Unpark    Kind = "unpark"
 
+	Cancel   Kind = "cancel"
+	Retry    Kind = "retry"
+	Edit     Kind = "edit"
+	QueueSet Kind = "queue_set"
+
 	GetAtLeast Kind = "get_at_least" // of any node, once it shows a rev
 	GetStale   Kind = "get_stale"    // of any node, at once
 
@@ -126,6 +131,8 @@ type Args struct {
 	// or its idempotency key.
 	Floor    uint64 `json:"floor,omitempty"`
 	Identity string `json:"identity,omitempty"`
+
+	Wait time.Duration `json:"wait,omitempty"` // how long a claim may wait on the board
 
 	Parts    []Part `json:"parts,omitempty"` // of a txn
 	Takeover bool   `json:"takeover,omitempty"`

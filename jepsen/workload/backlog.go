@@ -34,11 +34,11 @@ func (s *staff) postBacklog() error {
 
 func itemKey(i int) string { return fmt.Sprintf("claims/i-%d-job", i) }
 
-// claimPattern matches every itemKey and nothing in the backlog. It is usually a prefix, which the
+// claimPattern matches every itemKey and nothing in the backlog or the lanes. It is usually a prefix, which the
 // board can look up, and sometimes a suffix, which the board has to search for.
 func (w Work) claimPattern(dice *rand.Rand) string {
 	switch {
-	case w.Backlog == 0:
+	case w.Backlog == 0 && !w.Steered:
 		return items
 	case dice.IntN(8) == 0:
 		return "claims/*-job"

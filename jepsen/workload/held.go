@@ -22,6 +22,7 @@ type heldLease interface {
 	Complete(ctx context.Context, result []byte, resultsKey string) (*boardpb.Result, error)
 	Fail(ctx context.Context, reason string, retryAfter time.Duration) (*boardpb.Result, error)
 	Release(ctx context.Context) (*boardpb.Result, error)
+	Postpone(ctx context.Context, retryAfter time.Duration) (*boardpb.Result, error)
 
 	loopID() string
 	completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error)

@@ -36,12 +36,21 @@ func (h *httpCaller) claim(work context.Context, loop string, body members, opts
 	ctx, cancel := context.WithTimeout(work, opts.Timeout)
 	defer cancel()
 	body["loop"], body["ttl_ms"], body["takeover"] = loop, opts.Duration.Milliseconds(), opts.Takeover
+	addTimeLimit(body, opts.TimeLimit)
 	a := h.call(ctx, httpRequest{method: http.MethodPost, path: "/claims", body: body, fresh: true})
 	res, err := a.result()
 	if a.Outcome != "ok" {
 		return nil, res, err
 	}
 	return h.hold(work, a, loop == ""), res, nil
+}
+
+// addTimeLimit leaves the member out if there is no limit, as a script for an older cluster does.
+func addTimeLimit(body members, limit time.Duration) members {
+	if limit > 0 {
+		body["time_limit_ms"] = limit.Milliseconds()
+	}
+	return body
 }
 
 // hold makes a lease of a grant.
@@ -126,8 +135,9 @@ func (l *httpLease) Complete(ctx context.Context, result []byte, resultsKey stri
 func (l *httpLease) completeAndClaim(work context.Context, done client.Done, pattern string, opts client.NextOptions) (heldLease, *boardpb.Result, error) {
 	ctx, cancel := context.WithTimeout(work, opts.Timeout)
 	defer cancel()
-	a := l.caller.call(ctx, post(l.route("complete"),
-		members{"result": json.RawMessage(done.Result), "results_key": done.ResultsKey, "next": pattern, "ttl_ms": opts.Duration.Milliseconds()}))
+	a := l.caller.call(ctx, post(l.route("complete"), addTimeLimit(
+		members{"result": json.RawMessage(done.Result), "results_key": done.ResultsKey, "next": pattern, "ttl_ms": opts.Duration.Milliseconds()},
+		opts.TimeLimit)))
 	l.observe(a, false)
 	res, err := a.result()
 	if err != nil || a.Claim == nil || a.Claim.Lease == "" {
@@ -144,6 +154,10 @@ func (l *httpLease) Fail(ctx context.Context, reason string, retryAfter time.Dur
 
 func (l *httpLease) Release(ctx context.Context) (*boardpb.Result, error) {
 	return l.call(ctx, post(l.route("release"), nil))
+}
+
+func (l *httpLease) Postpone(ctx context.Context, retryAfter time.Duration) (*boardpb.Result, error) {
+	return l.call(ctx, post(l.route("release"), members{"retry_after_ms": retryAfter.Milliseconds()}))
 }
 
 func (l *httpLease) renew(ctx context.Context) (*boardpb.Result, error) {

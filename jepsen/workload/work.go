@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,7 @@ type Work struct {
 	Lease   time.Duration // of each item
 	Step    time.Duration // the longest time that half an item takes
 	Backlog int           // how many items that no worker asks for are posted first
+	Steered bool          // items are also cancelled, retried, edited, assigned, paused and limited, and claims wait
 }
 
 const (
@@ -88,6 +90,9 @@ type staff struct {
 	out    *outside
 	equip  func(p *process) (between func(context.Context), lay func()) // what else a process does; nil: nothing
 	done   atomic.Int64                                                 // completions that were acknowledged
+
+	steering atomic.Bool  // the cluster's feature level allows it
+	lost     atomic.Int64 // when the last call ended that may still add work; 0: none did
 }
 
 // Run implements Workload: the items are posted until the load ends, and Run returns when all
@@ -112,7 +117,7 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 		return fmt.Errorf("post the backlog: %w", err)
 	}
 	for i := range s.work.Workers {
-		group.Go(func() { s.employ(working, i, fmt.Sprintf("worker-%d", i+1)) })
+		group.Go(func() { s.employ(working, i, fmt.Sprintf("worker-%d", i+1), nil) })
 	}
 	watching, unwatch := context.WithCancel(ctx)
 	defer unwatch() // before the wait
@@ -122,7 +127,13 @@ func (w Work) run(ctx context.Context, e Env, equip func(*process) (func(context
 		return err
 	}
 	group.Go(func() { s.unpark(watching, unparking) })
+	var steerer sync.WaitGroup
+	if w.Steered {
+		steerer.Go(func() { s.steer(working, &group) })
+	}
 	s.post(posting)
+	steerer.Wait()
+	s.awaitAll()
 	return nil
 }
 
@@ -143,12 +154,10 @@ func (s *staff) interval() time.Duration {
 	return time.Duration(perItem * float64(time.Second) / float64(s.env.Rate))
 }
 
-// post puts items on the board while the load lasts, and then waits until the board counts
-// them all as done.
+// post puts items on the board while the load lasts.
 func (s *staff) post(web *httpCaller) {
 	defer web.close()
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-1)
-	lost := time.Duration(-1) // when the last post was called whose outcome is unknown
 	var posted []string
 	for i := 0; (s.work.Items == 0 || i < s.work.Items) && rest(s.load, time.Duration(1+dice.Int64N(2*int64(s.interval())))); i++ {
 		key := itemKey(i)
@@ -168,25 +177,36 @@ func (s *staff) post(web *httpCaller) {
 		})
 		cancel()
 		if err != nil {
-			lost = s.env.Log.Now()
+			s.lost.Store(int64(s.env.Log.Now()))
 		} else {
 			posted = append(posted, key)
 		}
 	}
+}
+
+// awaitAll waits until the board counts all items as done, except those that stay cancelled.
+func (s *staff) awaitAll() {
+	b := s.poster.Board(s.env.Board)
 	for rest(s.hard, time.Second/2) {
+		var cancelled uint64
+		if s.steering.Load() {
+			s.liftRules()
+			queue, _, _ := b.Queue(s.hard, items+dropped, client.ReadOptions{})
+			cancelled = queue.GetCounts().GetCancelled()
+		}
 		got, _, err := b.Describe(s.hard, client.ReadOptions{})
-		if err != nil || lost >= 0 && s.env.Log.Now() < lost+straggler {
+		if lost := time.Duration(s.lost.Load()); err != nil || lost > 0 && s.env.Log.Now() < lost+straggler {
 			continue
 		}
 		for _, n := range got.Counts {
-			if n.Pattern == items && n.Done+uint64(s.work.Backlog) == n.Entries {
+			if n.Pattern == items && n.Done+cancelled+uint64(s.work.Backlog) == n.Entries {
 				return
 			}
 		}
 	}
 }
 
-// unpark gives items back that were tried out, until ctx ends.
+// unpark gives items back that were tried out or cancelled, until ctx ends.
 func (s *staff) unpark(ctx context.Context, web *httpCaller) {
 	defer web.close()
 	b, dice := s.poster.Board(s.env.Board), s.env.dice(-2)
@@ -197,6 +217,10 @@ func (s *staff) unpark(ctx context.Context, web *httpCaller) {
 			continue
 		}
 		for _, row := range got.Leases {
+			if row.Lease.Cancelled || !strings.HasPrefix(row.Lease.Key, "claims/i-") {
+				s.retry(ctx, row.Lease, dice)
+				continue
+			}
 			op := history.Op{Client: "unparker", Kind: history.Unpark, Key: row.Lease.Key}
 			callCtx, cancel := context.WithTimeout(ctx, shortly(dice))
 			_, _ = s.env.call(callCtx, op, func(ctx context.Context) (*boardpb.Result, error) {
@@ -210,8 +234,8 @@ func (s *staff) unpark(ctx context.Context, web *httpCaller) {
 	}
 }
 
-// employ runs one worker and, where it crashes, its successor.
-func (s *staff) employ(ctx context.Context, i int, name string) {
+// employ runs one worker and, where it crashes, its successor. Its lane is nil in the main queue.
+func (s *staff) employ(ctx context.Context, i int, name string, l *lane) {
 	for life := 1; ctx.Err() == nil; life++ {
 		web, err := s.env.dialHTTP(name, i%len(s.env.Cluster.Nodes()))
 		if err != nil {
@@ -223,6 +247,12 @@ func (s *staff) employ(ctx context.Context, i int, name string) {
 		}
 		p := &process{staff: s, name: fmt.Sprintf("%s/%d", name, life), as: name, c: c, web: web, dice: s.env.dice(100*life + i)}
 		p.crashes, p.pauses, p.fails = i == 0, i == 1, i == 2
+		if p.lane = l; l != nil {
+			p.crashes = l.crashes && name == l.name+"-1"
+			if i%2 == 1 { // only claims over gRPC wait, and every lane needs some
+				p.web = nil
+			}
+		}
 		p.next = early
 		if life == 1 {
 			p.next = 0

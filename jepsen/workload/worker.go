@@ -38,6 +38,8 @@ type process struct {
 	crashes, pauses bool
 	fails           bool
 	between         func(ctx context.Context) // done with half of an item; may be nil
+	lane            *lane                     // nil in the main queue
+	scripted        bool                      // it claims only what its script says
 
 	loop    *client.Loop
 	count   int // items that it claimed
@@ -58,15 +60,7 @@ func (p *process) fate() {
 // run works until ctx ends, and then hands back what the process holds.
 func (p *process) run(ctx context.Context) {
 	for ctx.Err() == nil && !p.crashed {
-		if p.loop == nil {
-			loop, err := p.c.Board(p.env.Board).OpenLoop(ctx, client.LoopOptions{TTL: loopTTL, Label: p.name})
-			if err != nil {
-				p.pauseBriefly(ctx)
-				continue
-			}
-			p.loop = loop
-		}
-		if !p.item(ctx) {
+		if !p.openLoop(ctx) || !p.item(ctx) {
 			p.pauseBriefly(ctx)
 		}
 	}
@@ -75,12 +69,44 @@ func (p *process) run(ctx context.Context) {
 	}
 }
 
+// openLoop tells whether the process has a loop now.
+func (p *process) openLoop(ctx context.Context) bool {
+	if p.loop == nil {
+		loop, err := p.c.Board(p.env.Board).OpenLoop(ctx, client.LoopOptions{TTL: loopTTL, Label: p.name})
+		if err != nil {
+			return false
+		}
+		p.loop = loop
+	}
+	return true
+}
+
 func (p *process) pauseBriefly(ctx context.Context) {
 	rest(ctx, shortestRest+time.Duration(p.dice.Int64N(int64(3*shortestRest))))
 }
 
 func (p *process) step(ctx context.Context) bool {
-	return rest(ctx, time.Duration(p.dice.Int64N(int64(p.work.Step))))
+	longest := p.work.Step
+	if p.scripted {
+		longest = shortestRest
+	} else if p.lane != nil {
+		longest = laneStep
+	}
+	return rest(ctx, time.Duration(p.dice.Int64N(int64(longest))))
+}
+
+func (p *process) claimPattern() string {
+	if p.lane != nil {
+		return p.lane.pattern()
+	}
+	return p.work.claimPattern(p.dice)
+}
+
+func (p *process) timeLimit() time.Duration {
+	if p.lane == nil {
+		return 0
+	}
+	return p.lane.timeLimit
 }
 
 // item claims and works on one item, and on those that completions bring; false if there was none. What was
@@ -91,14 +117,27 @@ func (p *process) item(ctx context.Context) bool {
 	}
 	work, cancel := context.WithCancel(p.hard)
 	defer cancel()
-	var lease heldLease
-	pattern := p.work.claimPattern(p.dice)
-	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: pattern}}
+	var wait time.Duration
+	if p.work.Steered && p.web == nil && (p.lane != nil || p.dice.IntN(waitOneIn) == 0) {
+		wait = claimWait
+	}
+	lease, _ := p.claimNext(work, p.claimPattern(), wait)
+	if lease == nil {
+		return false
+	}
+	for lease != nil {
+		lease = p.workOn(ctx, work, lease)
+	}
+	return true
+}
+
+func (p *process) claimNext(work context.Context, pattern string, wait time.Duration) (lease heldLease, res *boardpb.Result) {
+	op := history.Op{Client: p.name, Loop: p.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: pattern, Wait: wait}}
 	if p.web != nil {
 		op.Loop = "" // the node opens one
 	}
-	_, err := p.env.call(work, op, func(work context.Context) (res *boardpb.Result, err error) {
-		opts := client.ClaimOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)}
+	res, err := p.env.call(work, op, func(work context.Context) (res *boardpb.Result, err error) {
+		opts := client.ClaimOptions{Duration: p.work.Lease, Wait: wait, Timeout: wait + shortly(p.dice), TimeLimit: p.timeLimit()}
 		if p.web != nil {
 			lease, res, err = p.web.claim(work, "", members{"next": pattern}, opts)
 		} else {
@@ -109,13 +148,7 @@ func (p *process) item(ctx context.Context) bool {
 	if errors.Is(err, client.ErrLoopEnded) {
 		p.loop = nil
 	}
-	if lease == nil {
-		return false
-	}
-	for lease != nil {
-		lease = p.workOn(ctx, work, lease)
-	}
-	return true
+	return lease, res
 }
 
 // workOn returns the next item, if the completion of this one claimed it.
@@ -142,10 +175,14 @@ func (p *process) workOn(ctx, work context.Context, lease heldLease) (next heldL
 		next = p.complete(work, lease, p.nextPattern(ctx))
 	case p.step(work) && (due && p.fails || p.dice.IntN(failsOneIn(lease)) == 0):
 		p.fail(work, lease)
+	case p.steering.Load() && p.dice.IntN(postponeOneIn) == 0:
+		p.postpone(work, lease)
+	case p.steering.Load() && p.dice.IntN(raceOneIn) == 0:
+		next = p.race(work, lease, p.nextPattern(ctx))
 	default:
 		next = p.complete(work, lease, p.nextPattern(ctx))
 	}
-	if !p.crashed && p.dice.IntN(tallyOneIn) == 0 {
+	if !p.crashed && p.lane == nil && p.dice.IntN(tallyOneIn) == 0 {
 		p.tally(work)
 	}
 	return next
@@ -153,10 +190,10 @@ func (p *process) workOn(ctx, work context.Context, lease heldLease) (next heldL
 
 // nextPattern is what a completion is to claim, or "". A worker that is dismissed claims nothing.
 func (p *process) nextPattern(ctx context.Context) string {
-	if ctx.Err() != nil || p.dice.IntN(chainOneIn) > 0 {
+	if ctx.Err() != nil || p.scripted || p.dice.IntN(chainOneIn) > 0 {
 		return ""
 	}
-	return p.work.claimPattern(p.dice)
+	return p.claimPattern()
 }
 
 // failsOneIn: what was failed once is often failed again, so that items are tried out.
@@ -236,7 +273,7 @@ func (p *process) complete(ctx context.Context, lease heldLease, pattern string)
 		op := history.Op{Client: p.name, Loop: lease.loopID(), Kind: history.Complete, Key: lease.Key(), Args: args}
 		_, err := p.env.call(ctx, op, func(ctx context.Context) (res *boardpb.Result, err error) {
 			if pattern != "" {
-				opts := client.NextOptions{Duration: p.work.Lease, Timeout: shortly(p.dice)}
+				opts := client.NextOptions{Duration: p.work.Lease, Timeout: shortly(p.dice), TimeLimit: p.timeLimit()}
 				next, res, err = lease.completeAndClaim(ctx, client.Done{Result: []byte(args.Value), ResultsKey: key}, pattern, opts)
 				return res, err
 			}

@@ -28,7 +28,7 @@ func all() []Workload {
 		Append{Clients: 6, Keys: 3, Owned: true},
 		Txn{Clients: 5, Groups: 2},
 		Lease{},
-		Work{Backlog: 1050},
+		Work{Backlog: 1050, Steered: true},
 		Operations{},
 		Soak{},
 		Author{},
@@ -38,7 +38,7 @@ func all() []Workload {
 		Files{Members: 5, Drafts: 3, Logs: 2},
 		Transcript{Speakers: 5},
 		overHTTP{Lease{}},
-		overHTTP{Work{Backlog: 1050}},
+		overHTTP{Work{Backlog: 1050, Steered: true}},
 		overHTTP{Retry{}},
 	}
 }

@@ -27,10 +27,12 @@ type mutantFlags struct {
 	seed   uint64
 	output string
 	dir    string
+
+	valid map[string]bool // by name, the plans that were VALID without a bug
 }
 
 func mutantsCommand() *cobra.Command {
-	f := &mutantFlags{}
+	f := &mutantFlags{valid: map[string]bool{}}
 	c := &cobra.Command{Use: "mutants [M1 M2 …]", Short: "Plant each bug and see that the checker named for it fires",
 		Long: "Runs each planted bug with the workload and the nemeses that should show it, until one of the checkers\n" +
 			"named for it fires, and then the same seed without the bug, which must be VALID. Exit status 1 when a bug\n" +
@@ -146,6 +148,9 @@ func (f *mutantFlags) one(ctx context.Context, b *builds, m table.Mutant) (suite
 		if !c.Caught {
 			continue
 		}
+		if c.Clean = f.valid[plan.Without().Name()]; c.Clean {
+			break
+		}
 		clean, err := f.alone(ctx, b, plan.Without())
 		if err != nil {
 			return c, err
@@ -153,6 +158,7 @@ func (f *mutantFlags) one(ctx context.Context, b *builds, m table.Mutant) (suite
 		if c.Clean = clean.Verdict == check.VALID; !c.Clean {
 			c.Said = "without the bug: " + clean.Line() + " " + strings.Join(clean.Findings, "; ")
 		}
+		f.valid[plan.Without().Name()] = c.Clean
 		if clean.Verdict == check.FAILED {
 			break // what fires without the bug proves nothing; a run that proves nothing is made again
 		}

@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering())
 }
 
 // ByName finds one.
@@ -223,5 +223,22 @@ func keeping() []Mutant {
 			Workloads: list("append"), Nemeses: list("rollback"), Fires: list("D2"), Driver: Sim},
 		{Name: "M46", What: "wall time never goes back, so a clock that was ahead freezes all timestamps", Where: "fsm/state/wall.go",
 			Workloads: list("lease"), Nemeses: list("clock"), Seconds: 30, Fires: list("L10"), Driver: Sim},
+	}
+}
+
+// steering are the bugs of cancels, queue rules, assignees and last steps.
+func steering() []Mutant {
+	elections := list("kill", "transfer") // the same for all, so that they share one run without a bug
+	return []Mutant{
+		{Name: "M47", What: "a cancel leaves the holder able to complete", Where: "fsm/board/item.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("Q11"), Driver: Sim},
+		{Name: "M48", What: "a claim that can wait overlooks the running limit", Where: "fsm/state/hold.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("Q12"), Driver: Sim},
+		{Name: "M49", What: "a new leadership forgets the grants that count against a rate", Where: "fsm/state/hold.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("Q13"), Driver: Sim},
+		{Name: "M50", What: "a waiting claim gets an item that is assigned to somebody else", Where: "fsm/board/serve.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("Q14"), Driver: Sim},
+		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/after.go",
+			Workloads: list("work"), Nemeses: elections, Fires: list("Q15"), Driver: Sim},
 	}
 }

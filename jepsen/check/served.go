@@ -1,0 +1,151 @@
+package check
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+)
+
+// servedWaits are the grants that waiting claims got while one command was applied: before it ran,
+// because time had passed, and after it. Each is a record of the claim at that command's place.
+type servedWaits struct{ before, after []*history.Applied }
+
+// findServed adds the grants to waiting claims to A. A trace shows only that such a claim began to
+// wait, so its grant is taken from the feed. Only a claim that waits in A can get one, and only one:
+// F7 objects to every other event. The account of leases and the model of the queue then judge the
+// grant like any other, and R2 compares it with what the client was told.
+func (o *Order) findServed(h *history.History) {
+	o.served, o.servedTo = map[place]servedWaits{}, map[string][]*history.Applied{}
+	waiting, byRev, firstAt := map[identity]*history.Applied{}, map[uint64][]*history.Applied{}, map[int64]*history.Applied{}
+	for i := range o.Records {
+		switch r := &o.Records[i]; {
+		case r.Command.GetBoard() != h.Run.Board:
+		case beginsToWait(r):
+			waiting[identityOf(r)] = r
+		case r.OK():
+			byRev[r.Result.Rev] = append(byRev[r.Result.Rev], r)
+		}
+		if r := &o.Records[i]; firstAt[r.T] == nil && r.Command.GetLead() == nil {
+			firstAt[r.T] = r
+		}
+	}
+	if len(waiting) == 0 {
+		return
+	}
+	// An event follows the last command that left one. If time has moved on since, it comes before
+	// the first command at its time.
+	var during *history.Applied
+	ran := false
+	for _, e := range eventsOf(h) {
+		left := func(r *history.Applied) bool { return caused(r, e) && r.Command.IdempotencyKey == e.IdempotencyKey }
+		if i := slices.IndexFunc(byRev[e.Rev], left); i >= 0 {
+			during, ran = byRev[e.Rev][i], true
+		} else if during == nil || during.T != e.TMs {
+			during, ran = firstAt[e.TMs], false
+		}
+		id := identity{board: h.Run.Board, who: e.Author, key: e.IdempotencyKey}
+		if e.Seq > 0 {
+			id = identity{board: h.Run.Board, loop: e.Loop, seq: e.Seq}
+		}
+		claim := waiting[id]
+		if claim == nil || during == nil || placeOf(during).compare(placeOf(claim)) < 0 ||
+			e.Kind != boardpb.Kind_KIND_CLAIM && e.Kind != boardpb.Kind_KIND_RECLAIM {
+			continue
+		}
+		delete(waiting, id)
+		grant, at := grantOf(claim, during, e), o.served[placeOf(during)]
+		if ran {
+			at.after = append(at.after, grant)
+		} else {
+			at.before = append(at.before, grant)
+		}
+		o.served[placeOf(during)], o.servedTo[e.CallId] = at, append(o.servedTo[e.CallId], grant)
+	}
+}
+
+func beginsToWait(r *history.Applied) bool {
+	return r.Result.GetOutcome() == boardpb.Outcome_OUTCOME_PENDING && !r.Result.Replayed && r.Command.GetFileWait() == nil
+}
+
+// eventsOf lists each event that any watcher was told, in the order of the feed.
+func eventsOf(h *history.History) []*boardpb.Event {
+	told := map[spot]*boardpb.Event{}
+	for _, t := range h.Feed {
+		if t.Event != nil && t.Board == h.Run.Board {
+			told[spotOf(t.Event)] = t.Event
+		}
+	}
+	return slices.SortedFunc(maps.Values(told), func(a, b *boardpb.Event) int {
+		return cmp.Or(cmp.Compare(a.Rev, b.Rev), cmp.Compare(a.Sub, b.Sub))
+	})
+}
+
+// grantOf is the record of a waiting claim that was served while another command was applied.
+func grantOf(claim, during *history.Applied, e *boardpb.Event) *history.Applied {
+	grant := *during
+	grant.Command = claim.Command
+	grant.Result = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: e.Key, Generation: e.Generation, Rev: e.Rev,
+		DurationMs: max(claim.Command.GetClaim().GetDurationMs(), claim.Command.GetClaimNext().GetDurationMs())}
+	if e.Kind == boardpb.Kind_KIND_RECLAIM {
+		grant.Result.Previous = []*boardpb.Previous{{Generation: e.PriorGeneration, EndedBy: boardpb.EndedBy_ENDED_BY_EXPIRED}}
+	}
+	return &grant
+}
+
+// allServed lists the grants to waiting claims in the order of A.
+func (o *Order) allServed() (all []*history.Applied) {
+	for _, at := range slices.SortedFunc(maps.Keys(o.served), place.compare) {
+		all = append(append(all, o.served[at].before...), o.served[at].after...)
+	}
+	return all
+}
+
+// concludes tells whether a repeat of a claim that waited brings its answer: the grant that it was
+// served, or no grant if there was none.
+func (o *Order) concludes(claim, repeat *history.Applied) bool {
+	if !beginsToWait(claim) || repeat.Result.Outcome == boardpb.Outcome_OUTCOME_PENDING {
+		return false
+	}
+	grants, got := o.servedTo[claim.Command.CallId], repeat.Result
+	i := slices.IndexFunc(grants, func(g *history.Applied) bool { return g.Command == claim.Command })
+	if i < 0 {
+		return got.Outcome != boardpb.Outcome_OUTCOME_OK
+	}
+	grant := grants[i].Result
+	return got.Outcome == grant.Outcome && got.Key == grant.Key && got.Generation == grant.Generation && got.Rev == grant.Rev
+}
+
+// confirmMs is how long the grant to a claim lasts until its holder claims the key again; 0: it needs no confirmation.
+func confirmMs(c *boardpb.Command) int64 {
+	return max(c.GetClaim().GetConfirmMs(), c.GetClaimNext().GetConfirmMs())
+}
+
+// confirmed reduces the commands of a claim that may wait to the grants that its client took over.
+// The client confirms an offer by claiming the key again, and then reports the offer's rev. If the
+// offer has lapsed, the client gives back what the confirmation got instead, and claims anew.
+func confirmed(op *history.Op, offers, done []*history.Applied) (taken []*history.Applied) {
+	for _, r := range done {
+		if r.Command.GetClaim() == nil && r.Command.GetClaimNext() == nil {
+			continue
+		}
+		if confirmMs(r.Command) > 0 {
+			offers = append(offers, r)
+			continue
+		}
+		ofKey := func(o *history.Applied) bool { return o.Result.Key == r.Result.Key }
+		i := slices.IndexFunc(offers, func(o *history.Applied) bool { return ofKey(o) && o.Result.Generation == r.Result.Generation })
+		lapsed := slices.ContainsFunc(offers, func(o *history.Applied) bool { return ofKey(o) && o.Result.Generation < r.Result.Generation })
+		switch {
+		case i >= 0:
+			grant := *r
+			grant.Result = &boardpb.Result{Key: r.Result.Key, Generation: r.Result.Generation, Version: r.Result.Version, Rev: offers[i].Result.Rev}
+			taken = append(taken, &grant)
+		case !lapsed || r.Command.GetClaim() == nil || r.Result.Generation == op.Result.Generation:
+			taken = append(taken, r)
+		}
+	}
+	return taken
+}
