@@ -77,16 +77,15 @@ func BenchmarkWritesBesideALargeBoard(b *testing.B) {
 }
 
 // latenciesDuring starts 200 writes a second while work runs, and returns their durations in order.
+// Each counts from when it was due, so a stall of this process hides none.
 func latenciesDuring(work, write func()) (took []time.Duration) {
 	started, answered := make(chan int), make(chan time.Duration)
 	go func() {
-		every := time.NewTicker(5 * time.Millisecond)
-		defer every.Stop()
-		for n := 1; ; n++ {
-			began := time.Now()
-			go func() { write(); answered <- time.Since(began) }()
+		const every = 5 * time.Millisecond
+		for n, due := 1, time.Now(); ; n, due = n+1, due.Add(every) {
+			go func(due time.Time) { write(); answered <- time.Since(due) }(due)
 			select {
-			case <-every.C:
+			case <-time.After(time.Until(due.Add(every))):
 			case started <- n:
 				return
 			}

@@ -39,10 +39,16 @@ const (
 // scale is three node processes on this machine, and what is asked of them from outside.
 type scale struct {
 	*localcluster.Cluster
-	b *testing.B
+	b reporter
 }
 
-func startScale(b *testing.B) *scale {
+// reporter is a benchmark, or a test that runs one at a small size.
+type reporter interface {
+	testing.TB
+	ReportMetric(n float64, unit string)
+}
+
+func startScale(b reporter) *scale {
 	b.Helper()
 	binary, err := os.Executable()
 	if err != nil {
