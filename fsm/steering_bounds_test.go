@@ -189,7 +189,7 @@ func TestPostponingAnItemOftenKeepsThePartialWorkOfItsAttempts(t *testing.T) {
 		r.must(`op release {key: "claims/a" generation: %d retry_after_ms: 10}`, r.must("claim claims/a").Generation)
 		r.now += 10
 	}
-	if got := r.must("claim claims/a"); got.Attempts != 2 || len(got.Previous) != 2 || len(got.Previous[1].PartialRefs) != 1 {
+	if got := r.must("claim claims/a"); got.Attempts != 2 || len(got.Previous) != state.MaxPrevious || len(got.Previous[state.MaxPrevious-1].PartialRefs) != 1 {
 		t.Errorf("the next claim was answered %v", got)
 	}
 }

@@ -71,6 +71,8 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/getting-started.md": ` complete +claims/usage.*\n5 items: 5 done\n.*reopen claims/intro`,
 		"docs/keys.md":            `set draft +version 4 `,
 		"docs/namespaces.md":      `created board apollo`,
+		"docs/steering.md":        `retried`,
+		"docs/queue-rules.md":     `resumed claims/fr-\*`,
 		"docs/feed.md":            `posted claims/intro`,
 		"docs/provenance.md":      `invalidated findings/api@1`,
 		"docs/phases.md":          `defined analysis`,

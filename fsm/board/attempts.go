@@ -2,6 +2,7 @@ package board
 
 import (
 	"cmp"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -46,7 +47,7 @@ func limitsAttempt(o interface {
 
 // describeAttempt adds to a grant why its item came back, and how long the attempt may take.
 func describeAttempt(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
-	if r.Retried = l.Retried; l.TimeLimitMs > 0 {
+	if r.Retried = l.GetRetried(); l.GetTimeLimitMs() > 0 {
 		r.TimeLimitInMs = max(1, state.TimeLimitEnd(l)-x.T())
 	}
 }
@@ -71,9 +72,11 @@ func postpone(x *state.Txn, l *boardpb.Lease, ms int64) *boardpb.Result {
 		l = refunded(x, l)
 	}
 	// A run of these must not push the failures and the partial work of real attempts out of the list.
-	if p := l.Previous; len(p) > 0 && p[0].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p[0].PartialRefs) == 0 {
-		l = x.CloneLease(l)
-		l.Previous = p[1:]
+	for i := len(l.Previous) - 1; i >= 0 && len(l.Previous) == state.MaxPrevious; i-- {
+		if p := l.Previous[i]; p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED && len(p.PartialRefs) == 0 {
+			l = x.CloneLease(l)
+			l.Previous = slices.Concat(l.Previous[:i], l.Previous[i+1:])
+		}
 	}
 	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, "retry after "+span(ms)))
 	if next.State == free {

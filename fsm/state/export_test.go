@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	boardpb "raftboard/fsm/pb"
 	"sort"
 )
 
@@ -21,11 +23,26 @@ func (s *State) Derived() []string {
 			out = append(out, fmt.Sprintf("%s: "+format, append([]any{name}, args...)...))
 		}
 		for i := range b.queues {
-			for p := range b.queues[i].byPriority {
-				b.queues[i].byPriority[p].Scan(func(pos uint64, key string) bool { put("queue %d at %d.%d: %s", i, p, pos, key); return true })
+			section := func(name string, s *section) bool {
+				for p := range s.byPriority {
+					s.byPriority[p].Scan(func(pos uint64, key string) bool { put("queue %d %q at %d.%d: %s", i, name, p, pos, key); return true })
+				}
+				return true
 			}
+			section("", &b.queues[i].plain)
+			b.queues[i].steered.Scan(section)
 			put("counts %v", b.counts[i])
 		}
+		ruleTable.on(b).scan(func(pattern string, r *Record[*boardpb.QueueRule]) bool {
+			put("rule %s %v", pattern, b.rules.get(patternOf(r.newest())).counts)
+			return true
+		})
+		b.followers.heads(func(entry string) {
+			g, made := b.afterGroup(entry)
+			put("after %s %v, %d followers, missing %t", entry, g.counts, g.followers, made)
+		})
+		b.followers.pairs.Scan(func(pair string) bool { put("follower %q", pair); return true })
+		b.neededBy.pairs.Scan(func(pair string) bool { put("dependent %q", pair); return true })
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
 		b.holdings.Scan(func(h string) bool { put("holding %q", h); return true })
 		put("memory %d", b.memory)

@@ -81,6 +81,7 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Item":           10,
 	"Release":        4,
 	"Purge":          7,
+	"Command":        170,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
