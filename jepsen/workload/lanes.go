@@ -26,6 +26,7 @@ func (s *script) limit() {
 			s.pauseBriefly(s.load)
 		}
 		s.setQueue(&boardpb.QueueSet{Pattern: pattern, Paused: new(true)})
+		s.await(pattern, func(n *boardpb.NamespaceCounts) bool { return n.Held < 2 }) // so that only the pause is in the way
 		s.claimUntil(boardpb.FieldPaused, s.fill)
 		newest := slices.Sorted(slices.Values(s.posted[max(0, len(s.posted)-6):]))
 		s.insist(history.Cancel, pattern, cancelOf(&boardpb.Selection{Keys: newest}, false))
@@ -121,8 +122,12 @@ func (s *script) crawl() {
 }
 
 func (s *script) awaitEnd(pattern string) {
+	s.await(pattern, func(n *boardpb.NamespaceCounts) bool { return n.Ready+n.Delayed+n.Blocked+n.Held == 0 })
+}
+
+func (s *script) await(pattern string, reached func(*boardpb.NamespaceCounts) bool) {
 	for rest(s.hard, shortestRest) {
-		if n := s.counts(pattern); n != nil && n.Ready+n.Delayed+n.Blocked+n.Held == 0 {
+		if n := s.counts(pattern); n != nil && reached(n) {
 			return
 		}
 	}
