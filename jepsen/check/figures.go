@@ -1,6 +1,8 @@
 package check
 
 import (
+	"slices"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
 )
@@ -79,6 +81,10 @@ func (f *Figures) count(r *history.Applied) {
 		f.Completed++
 		if next := r.NextClaim(); next != nil {
 			f.count(next)
+		}
+	case *boardpb.Command_RetryItems:
+		if slices.Contains(r.Command.GetRetryItems().Items.GetStatuses(), boardpb.ItemStatus_ITEM_STATUS_DONE) {
+			f.Completed -= int(r.Result.GetTally().GetChanged()) // they are done no more
 		}
 	case *boardpb.Command_Fail, *boardpb.Command_Release:
 		f.GivenBack++
