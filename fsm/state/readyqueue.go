@@ -50,14 +50,21 @@ func (q *readyQueue) follow(in sectionName, l *boardpb.Lease, sign int) {
 	}
 }
 
-func (q *readyQueue) add(in sectionName, item queued) {
-	s := &q.plain
-	if in.text != "" {
-		if s, _ = q.steered.Get(in.text); s == nil {
-			s = &section{rules: in.rules}
-			q.steered.Set(in.text, s)
-		}
+// section returns the section of a name, which it makes if need be.
+func (q *readyQueue) section(name sectionName) *section {
+	if name.text == "" {
+		return &q.plain
 	}
+	s, found := q.steered.Get(name.text)
+	if !found {
+		s = &section{rules: name.rules}
+		q.steered.Set(name.text, s)
+	}
+	return s
+}
+
+func (q *readyQueue) add(in sectionName, item queued) {
+	s := q.section(in)
 	if s.byPriority == nil {
 		s.byPriority = make([]btree.Map[uint64, string], LastPriority+1)
 	}
@@ -66,15 +73,11 @@ func (q *readyQueue) add(in sectionName, item queued) {
 }
 
 func (q *readyQueue) remove(in sectionName, item queued) {
-	s := &q.plain
-	if in.text != "" {
-		s, _ = q.steered.Get(in.text)
-	}
-	if s == nil || s.size == 0 {
-		return
-	}
-	if _, found := s.byPriority[item.priority].Delete(item.pos); found {
-		s.size--
+	s := q.section(in)
+	if s.size > 0 {
+		if _, found := s.byPriority[item.priority].Delete(item.pos); found {
+			s.size--
+		}
 	}
 	if s.size == 0 && in.text != "" {
 		q.steered.Delete(in.text)
@@ -133,22 +136,43 @@ func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 	return h
 }
 
-// regroup sorts the items into sections again after a rule has come or gone.
-func (q *readyQueue) regroup(b *board) {
-	var next readyQueue
-	move := func(name string, s *section) bool {
-		assignee, _, _ := strings.Cut(name, "\x00")
-		for priority := range s.byPriority {
-			s.byPriority[priority].Scan(func(pos uint64, key string) bool {
-				next.add(b.sectionOf(key, assignee), queued{uint32(priority), pos, key})
-				return true
-			})
+// regroup moves the items of a pattern to their new sections after its rule has come or gone.
+func (q *readyQueue) regroup(b *board, p Pattern) {
+	for _, name := range append([]string{""}, q.steered.Keys()...) {
+		from := sectionName{text: name}
+		s := q.section(from)
+		moving := s.matching(p)
+		if len(moving) == 0 {
+			continue
 		}
-		return true
+		// They had the same rules, and have all gained or lost the same one.
+		assignee, _, _ := strings.Cut(name, "\x00")
+		to := b.sectionOf(moving[0].key, assignee)
+		switch target := q.section(to); {
+		case to.text == name: // they have come here from an earlier section
+		case len(moving) == s.size && target.size == 0:
+			target.byPriority, target.size, s.byPriority, s.size = s.byPriority, s.size, nil, 0
+			q.steered.Delete(name)
+		default:
+			for _, item := range moving {
+				q.remove(from, item)
+				q.add(to, item)
+			}
+		}
 	}
-	move("", &q.plain)
-	q.steered.Scan(move)
-	*q = next
+}
+
+// matching lists the items of a pattern.
+func (s *section) matching(p Pattern) (items []queued) {
+	for priority := range s.byPriority {
+		s.byPriority[priority].Scan(func(pos uint64, key string) bool {
+			if p.Match(key) {
+				items = append(items, queued{uint32(priority), pos, key})
+			}
+			return true
+		})
+	}
+	return items
 }
 
 // NextQueued is the first ready item of a namespace behind a position; 0 is none. It serves feature level 1,

@@ -107,6 +107,22 @@ func (b *board) indexRules() {
 	})
 }
 
+// countForRule counts the leases of a new rule. The status alone tells all but held and delayed ones, which may be locks.
+func (b *board) countForRule(r *ruleIndex) {
+	prefix := r.pattern.Prefix()
+	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[*leaseRecord]) bool {
+		if _, lock := PhaseOf(key); !lock && r.pattern.Match(key) {
+			switch l := rec.newest().now; l.status() {
+			case boardpb.ItemStatus_ITEM_STATUS_READY, boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+				r.counts.pending++
+			case boardpb.ItemStatus_ITEM_STATUS_HELD, boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+				r.counts.add(l.lease(), +1)
+			}
+		}
+		return strings.HasPrefix(key, prefix)
+	})
+}
+
 // commitRules runs after the leases are committed. A rule that comes or goes costs one look at each item under
 // its prefix, and at each ready item of the queues that it overlaps.
 func (x *Txn) commitRules(at uint64) {
@@ -121,15 +137,14 @@ func (x *Txn) commitRules(at uint64) {
 		if existed {
 			b.rules.remove(p)
 		} else {
-			r := b.addRule(ch.key)
-			b.eachMatching(p, func(l *boardpb.Lease) { r.counts.add(l, +1) })
+			b.countForRule(b.addRule(ch.key))
 		}
 		for _, space := range b.schema.Meets(p) {
-			b.queues[space.Number].regroup(b)
+			b.queues[space.Number].regroup(b, p)
 		}
 		for _, q := range b.patterns.all {
 			if q.pattern.Overlaps(p) {
-				q.ready.regroup(b)
+				q.ready.regroup(b, p)
 			}
 		}
 	}

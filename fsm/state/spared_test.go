@@ -54,7 +54,7 @@ func namedByItems(b *state.Board) map[string]bool {
 	b.Leases("", func(key string, l *boardpb.Lease) bool {
 		refs := []string{l.ResultRef}
 		if l.State != boardpb.LeaseState_LEASE_STATE_DONE {
-			refs = slices.Clone(l.PartialRefs)
+			refs = append(slices.Clone(l.PartialRefs), l.Retried.GetResultRef())
 			for _, p := range l.Previous {
 				refs = append(refs, p.PartialRefs...)
 			}
