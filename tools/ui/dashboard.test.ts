@@ -330,6 +330,10 @@ test("100,000 items stay on the node, and the last of them still needs you", asy
   await go(page, "large/now");
   for (const path of [
     "counts",
+    "activity",
+    "forecast?pattern=claims/*",
+    "failures",
+    "workers",
     ...["status=parked", "status=stalled", "status=ready", "text=needle"].map((q) => `search?count=true&limit=50&${q}`),
   ]) {
     const times = [];

@@ -13,7 +13,7 @@ const SUITES: Record<string, [count: number, prompt: (i: number) => string]> = {
 function failureOf(n: number) {
   if (n % 37 === 5) return { reason: traceback("KeyError: 'score'"), park: true };
   if (n % 61 === 9) return { reason: `400 Bad Request: the prompt has ${8200 + n} tokens, and the limit is 8192`, park: true };
-  if (n % 29 === 3) return { reason: `the model did not answer within ${30 + (n % 7)} s`, retry_after_ms: 600_000 };
+  if (n % 29 === 3) return { reason: `the model did not answer within ${30 + (n % 7)} s`, retry_after_ms: 90_000 };
   return undefined;
 }
 
@@ -44,7 +44,7 @@ export async function evaluationBoard(name: string) {
   let attempts = 0;
   const work = async (agent: string, next: string, pauseMs: number, end: number) => {
     for (;;) {
-      const { lease } = await call("claims", { next, ttl_ms: 600_000, time_limit_ms: 900_000, wait_ms: 60_000 }, agent);
+      const { lease } = await call("claims", { next, ttl_ms: 600_000, time_limit_ms: 900_000 }, agent);
       if (Date.now() > end) return;
       await setTimeout(pauseMs * (1 + 0.4 * Math.sin(Date.now() / 6000)));
       const failure = failureOf(attempts++);

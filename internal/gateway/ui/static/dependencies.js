@@ -11,6 +11,8 @@ const BOX_HEIGHT = 44;
 const GAP = { x: 52, y: 10 };
 const CHARACTER_WIDTH = 7.3;
 const LONGEST_LABEL = 32;
+/** A drawing that is too wide shrinks this far before it scrolls. */
+const SMALLEST_SCALE = 0.85;
 /** Short columns are centred beside this many rows, so that they stay in view beside a long one. */
 const ROWS_IN_VIEW = 7;
 
@@ -84,9 +86,11 @@ function Drawing({ graph }) {
   const frame = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => {
     const own = places.get(graph.nodes[0].key);
-    if (own && frame.current) frame.current.scrollLeft = own.x + (own.width - frame.current.clientWidth) / 2;
+    const box = frame.current;
+    if (own && box) box.scrollLeft = ((own.x + own.width / 2) / width) * box.scrollWidth - box.clientWidth / 2;
   }, []);
-  return html`<div class="graph dependencies" ref=${frame}><svg width=${width} height=${height} role="group" aria-label="Prerequisites and dependents">
+  return html`<div class="graph dependencies" ref=${frame}><svg width=${width} height=${height} viewBox="0 0 ${width} ${height}"
+    style=${{ minWidth: `${SMALLEST_SCALE * width}px` }} role="group" aria-label="Prerequisites and dependents">
     ${edges.map(({ from, to, kind }) => {
       const [start, end] = [places.get(from), places.get(to)];
       return start && end && arrow(start, end, kind);

@@ -76,4 +76,4 @@ export const ruleBadges = ({ paused, open, max_running, running, rate, recent_gr
 
 /** @param {Rule} rule */
 export const lastChange = ({ author, changed_at, reason }) =>
-  html`<small class="clamp">Changed by ${author} ${age(changed_at)}${reason && html`: <bdi>${visible(reason)}</bdi>`}</small>`;
+  html`<small class="clamp tall">Changed by ${author} ${age(changed_at)}${reason && html`: <bdi>${visible(reason)}</bdi>`}</small>`;
