@@ -286,7 +286,7 @@ func (m *machine) try(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	}
 	m.rest = board.ServeChanged(x)
 	if o := c.GetComplete(); o.GetNext() != nil {
-		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0 || board.DefersServing(x))
+		board.ClaimAfterComplete(x, o, r, len(m.rest) > 0)
 	}
 	files.Wake(x)
 	return r

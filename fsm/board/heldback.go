@@ -71,9 +71,7 @@ func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 	case w.Files != nil:
 		return false
 	case w.Next != nil:
-		p, _ := state.ParsePattern(w.Next.Pattern) // checked when it was claimed
-		spaces, _ := leasedSpaces(x.Schema(), p)
-		if key = x.FirstClaimable(p, spaces, state.Waiter(w), 0); key == "" {
+		if key = nextFor(x, w); key == "" {
 			return false
 		}
 	}
@@ -83,4 +81,32 @@ func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 
 // DefersServing tells whether waiting claims must be served after this commit instead of in it. A rule that eases
 // lets items through that the commit has not changed, and those may be more urgent than the ones that it has.
-func DefersServing(x *state.Txn) bool { return len(x.EasedRules()) > 0 || x.AddsRule() }
+func DefersServing(x *state.Txn) bool { return x.AddsRule() || len(wantedRules(x)) > 0 }
+
+// wantedRules lists the rules that this Txn eases, if a waiting claim can be granted now.
+func wantedRules(x *state.Txn) []state.Pattern {
+	eased, wanted := x.EasedRules(), false
+	if len(eased) == 0 {
+		return nil
+	}
+	for w := x.NextWait(0); w != nil; w = x.NextWait(w.Number) {
+		switch {
+		case x.Wait(w.Number) == nil: // this Txn has ended it
+		case w.Next != nil:
+			wanted = nextFor(x, w) != ""
+		case w.Claim != nil:
+			x.As(command(x, w), func() { wanted = inTheWay(x, w.Claim) == nil })
+		}
+		if wanted {
+			return eased
+		}
+	}
+	return nil
+}
+
+// nextFor is the item that a waiting claim of a pattern may have now, or "".
+func nextFor(x *state.Txn, w *boardpb.Wait) string {
+	p, _ := state.ParsePattern(w.Next.Pattern) // checked when it was claimed
+	spaces, _ := leasedSpaces(x.Schema(), p)
+	return x.FirstClaimable(p, spaces, state.Waiter(w), 0)
+}

@@ -116,6 +116,18 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 	return eased
 }
 
+// AsIfFull runs f as if the rules with these patterns, which this Txn has eased, had reached their running limits.
+func (x *Txn) AsIfFull(patterns []Pattern, f func()) {
+	fill := func(sign int) {
+		for _, p := range patterns {
+			x.b.rules.get(p).staged.running += sign * int(x.Rule(p.text).GetMaxRunning())
+		}
+	}
+	fill(+1)
+	f()
+	fill(-1)
+}
+
 // MayGrantUnder tells whether one of the rules with these patterns may still allow a waiting claim.
 func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
 	return x.b.wanted.uneven > 0 || slices.ContainsFunc(patterns, func(p Pattern) bool {
