@@ -155,7 +155,7 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 // stalled reports a lease with less than half of its time left. Its holder should have renewed it after a third.
 func (s *search) stalled(l *boardpb.Lease) bool {
 	late := func(expires int64) bool { return expires-s.b.T() < l.DurationMs/2 }
-	return l.GetState() == held && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
+	return l.GetState() == held && !isUnconfirmed(l) && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
 }
 
 func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }

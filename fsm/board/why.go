@@ -110,8 +110,8 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
 			Wording: hint.New("{reopen $key}", key)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
-		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("tried %d times", l.Attempts),
-			Wording: hint.New("{unpark $key}", key)})
+		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: tried(l.Attempts),
+			Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		rows = append(rows, whyCancelled(l))
 	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
@@ -148,6 +148,13 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		}
 	}
 	return rows
+}
+
+func tried(attempts uint32) string {
+	if attempts == 1 {
+		return "tried once"
+	}
+	return fmt.Sprintf("tried %d times", attempts)
 }
 
 // whyWaits says who will get the key next. It looks at every claim that waits on the board.

@@ -83,11 +83,19 @@ func whyStuck(b *state.Board, cause *boardpb.Lease) WhyRow {
 		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is cancelled",
 			Wording: hint.New("{retry-cancelled $key}", cause.Key)}
 	case cause.State == parked:
-		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked", Wording: hint.New("{unpark $key}", cause.Key)}
+		return WhyRow{What: "stuck", Since: cause.EndedWallMs, About: "it cannot run while " + cause.Key + " is parked", Wording: bringBack(b, cause)}
 	}
 	entry := unmatchedPattern(b, cause)
 	return WhyRow{What: "stuck", About: fmt.Sprintf("%s waits for a first item of %s; post one, or say that none will come", cause.Key, entry),
 		Wording: hint.New("{queue-finish $pattern}", entry)}
+}
+
+// bringBack names the command for a parked item. Its poster may retry it, which takes no role.
+func bringBack(b *state.Board, l *boardpb.Lease) *boardpb.Wording {
+	if l.Posted && b.AtLevel(state.Level3) {
+		return hint.New("{retry $key}", l.Key)
+	}
+	return hint.New("{unpark $key}", l.Key)
 }
 
 // whyCancelled takes the name and the text apart again, so that the text is quoted.

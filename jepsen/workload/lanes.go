@@ -11,8 +11,8 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// nobody is the assignee of items that no worker may take.
-const nobody = "nobody"
+// absentWorker is the assignee of items that no worker may take.
+const absentWorker = "nobody"
 
 // limit keeps more workers busy than a running limit allows. It changes the limit, pauses the lane,
 // and cancels its newest items, of which some are held.
@@ -77,7 +77,7 @@ func (s *script) claimUntil(reason string, before func()) {
 func (s *script) assign() {
 	worker := func() string { return fmt.Sprintf("%s-%d", s.lane.name, 1+s.dice.IntN(s.lane.workers)) }
 	for round := 0; s.goesOn(round == 0); round++ {
-		key := s.post(&boardpb.Item{Assignee: nobody})
+		key := s.post(&boardpb.Item{Assignee: absentWorker})
 		s.claimUntil(boardpb.FieldAssigned, func() {})
 		edit := &boardpb.EditItems{Items: &boardpb.Selection{Keys: []string{key}}, Assignee: new(worker()), Priority: new(s.dice.Uint32N(10)), Value: []byte("1")}
 		edited := s.insist(history.Edit, key, &boardpb.Command{Op: &boardpb.Command_EditItems{EditItems: edit}})
@@ -108,7 +108,7 @@ func (s *script) crawl() {
 		s.tryEarly(report)
 
 		s.post(&boardpb.Item{Key: prefix + "page-2"})
-		unwanted := s.post(&boardpb.Item{Key: prefix + "page" + dropped, Assignee: nobody})
+		unwanted := s.post(&boardpb.Item{Key: prefix + "page" + dropped, Assignee: absentWorker})
 		finishQueue()
 		s.cancel(unwanted, false)
 		s.awaitEnd(pages)
