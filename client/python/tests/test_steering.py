@@ -1,12 +1,15 @@
 """Cancelling, retrying and editing items, last steps, and the rules of queues."""
 
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import pytest
 from cluster import Cluster
 
 import raftboard
 from raftboard import Item, Rate, RetryAfter
+from raftboard._backlog import prepare
+from raftboard._patterns import KeyFinder
 
 
 def record(board, key="claims/a"):
@@ -82,6 +85,24 @@ def test_a_list_posts_last_steps_behind_what_they_wait_for(board):
     assert board.work("claims/**", lambda lease: 1, until_empty=True).done == 3
 
 
+@pytest.mark.parametrize("form", ["claims/g{}-{}", "claims/{1}-g{0}", "claims/{1}-g{0}-{1}"])
+def test_the_pattern_of_a_last_step_is_not_tried_on_every_key(form):
+    groups = range(100, 300)
+    steps = [Item(f"claims/sum/{group}", 0, after=[form.format(group, "*")]) for group in groups]
+    parts = [Item(form.format(group, n), 0) for n in range(2) for group in groups]
+    keys = [row["key"] for request in prepare(steps + parts).requests for row in request["items"]]
+    assert keys == [key for g in groups for key in (form.format(g, 0), form.format(g, 1), f"claims/sum/{g}")]
+    finder = KeyFinder([item.key for item in steps + parts], {item.after[0] for item in steps})
+    assert all(len(finder.candidates(item.after[0])) == 2 for item in steps)
+
+
+def test_an_empty_list_of_statuses_does_not_select_everything(board):
+    board.post("claims/a", 1)
+    for steer in board.cancel, board.retry, partial(board.edit, priority=0):
+        with pytest.raises(ValueError, match="status is empty"):
+            steer("claims/*", status=[])
+
+
 def test_stuck_names_the_step_for_each_cause(board):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"]), Item("claims/c", 3)])
     board.post("claims/report", 0, after=["claims/pages/*"])
@@ -116,7 +137,14 @@ def test_a_claim_waits_in_a_paused_queue_until_it_has_its_answer(board, relay, s
 
 def test_rules_are_listed_and_lifted_one_by_one(board, caplog):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2)])
-    for rate, seconds in ("9/m", 60), ("9/1.1s", 1.1), ("9/50ms", 0.05), ("9/2 hours", 7200), ((9, 3), 3):
+    for rate, seconds in (
+        ("9/m", 60),
+        ("9/1.1s", 1.1),
+        ("9/50ms", 0.05),
+        ("9/2 hours", 7200),
+        ("9/hr", 3600),
+        ((9, 3), 3),
+    ):
         assert board.limit_queue("claims/*", running=1, rate=rate)[0].rate == Rate(9, seconds)
     for wrong in {}, {"rate": "9"}, {"rate": 9}, {"rate": "9/M"}, {"rate": "9/mss"}:
         with pytest.raises(ValueError, match="100/m"):
@@ -169,12 +197,15 @@ def test_below_level_3_steering_is_refused_and_costs_no_attempt(binary, tmp_path
         node.operator() as board,
     ):
         board.post("claims/a", 1)
+        plain = [Item(f"claims/{n}", n) for n in range(300)]  # These fill more than one request.
         for call in (
             lambda: board.cancel("claims/*"),
             lambda: board.retry("claims/*"),
             lambda: board.pause_queue("claims/*"),
             lambda: board.post("claims/b", 1, assignee="bob"),
             lambda: board.post("claims/b", 1, after=["claims/a"]),
+            lambda: board.post_all([*plain, Item("claims/b", 1, assignee="bob")]),
+            lambda: board.post_all([*plain, Item("claims/b", 1, after=["claims/a"])]),
             lambda: board.work("claims/*", print, until_empty=True, time_limit=60, max_attempts=1),
             lambda: board.work("claims/*", later, until_empty=True),
             later_in_a_block,
@@ -183,3 +214,4 @@ def test_below_level_3_steering_is_refused_and_costs_no_attempt(binary, tmp_path
                 call()
             board.close()
             assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
+            assert board.counts("claims/*")["ready"] == 1

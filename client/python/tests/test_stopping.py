@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import signal
 import sqlite3
 import threading
 from contextlib import ExitStack, closing
@@ -95,6 +96,35 @@ def test_jobs_that_hang_in_a_read_hold_up_neither_the_worker_nor_the_process(boa
     assert output == "1 2 1\n", warnings
     assert warnings.count("leaves its thread behind") == 3
     assert "time limit" in record(board, "claims/late/a")["reason"]
+
+
+INTERRUPTED_WORKER = """
+import signal, threading, time
+signal.signal(signal.SIGINT, signal.default_int_handler)
+stopped = threading.Event()
+
+def job(lease):
+    try:
+        print("began", flush=True)
+        while True:
+            time.sleep(0.01)
+    except KeyboardInterrupt:
+        stopped.set()
+
+try:
+    board.work("claims/*", job, time_limit=600)
+except KeyboardInterrupt:
+    print(stopped.wait(20))
+"""
+
+
+def test_ctrl_c_reaches_the_job_whose_item_it_gives_back(board, start_script):
+    board.post("claims/a", 1)
+    worker = start_script(INTERRUPTED_WORKER)
+    assert worker.stdout.readline() == "began\n"
+    worker.send_signal(signal.SIGINT)
+    assert worker.communicate(timeout=60) == ("True\n", "")
+    assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
 
 
 def test_a_job_that_runs_alone_stays_in_the_thread_of_the_caller(board):

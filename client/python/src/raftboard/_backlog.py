@@ -1,14 +1,13 @@
 """Checks a list of items, orders it and splits it into requests."""
 
 import hashlib
-import re
-from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import KW_ONLY, dataclass
 from itertools import pairwise
 from typing import Any
 
+from ._patterns import KeyFinder
 from ._records import Object, encode, given, millis
 
 BATCH_ITEMS = 256
@@ -45,10 +44,6 @@ def _check_list(name: str, keys: Sequence[str]) -> None:
 def key_list(name: str, keys: Sequence[str]) -> list[str]:
     _check_list(name, keys)
     return list(dict.fromkeys(keys))
-
-
-def compile_pattern(pattern: str) -> re.Pattern[str]:
-    return re.compile(re.escape(pattern).replace(r"\*\*", ".+").replace(r"\*", "[^/]*"))
 
 
 @dataclass
@@ -119,17 +114,15 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
         if item.key in listed:
             raise ValueError(f"two items have the key {item.key!r}: give each its own")
         listed[item.key] = item
-    keys = sorted(listed) if any(item.after for item in listed.values()) else []
+    patterns = {entry for item in listed.values() for entry in item.after if "*" in entry}
+    finder = KeyFinder(listed, patterns)
 
     def earlier(name: str) -> Iterator[str]:
         """A pattern stands between the items that come after it and those that match it."""
         if name in listed:
             return iter([*listed[name].needs, *listed[name].after])
-        prefix, matches = name.partition("*")[0], compile_pattern(name).fullmatch
-        near = keys[bisect_left(keys, prefix) : bisect_left(keys, prefix + "\U0010ffff")]
-        return iter(
-            sorted((key for key in near if matches(key) and name not in listed[key].after), key=places.__getitem__)
-        )
+        awaited = (key for key in finder.matches(name) if name not in listed[key].after)
+        return iter(sorted(awaited, key=places.__getitem__))
 
     places = {key: place for place, key in enumerate(listed)}
     placed: dict[str, None] = {}
@@ -147,6 +140,6 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
                 raise ValueError(
                     f"the items form a cycle, {' -> '.join([*shown, need])}: remove an entry of needs or after"
                 )
-            elif (need in listed or "*" in need) and need not in placed:
+            elif (need in listed or need in patterns) and need not in placed:
                 path[need] = earlier(need)
     return [listed[name] for name in placed if name in listed]

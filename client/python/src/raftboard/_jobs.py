@@ -15,8 +15,6 @@ from ._holding import Hold
 
 GRACE = 1.0  # How long a blocking job has to notice its loss before another takes its place.
 
-Jobs = queue.SimpleQueue[Callable[[], None] | None]
-
 
 async def run_until_halted(job: Awaitable[Any], hold: Hold) -> Any:
     """Await a job, and cancel it when it must stop."""
@@ -36,12 +34,35 @@ async def run_until_halted(job: Awaitable[Any], hold: Hold) -> Any:
             halted.cancel()
 
 
+class _JobThread(threading.Thread):
+    """Runs the jobs that are put into `jobs`, until it gets None."""
+
+    def __init__(self, context: contextvars.Context) -> None:
+        super().__init__(target=context.run, args=[self._serve], name="raftboard-job", daemon=True)
+        self.jobs: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
+
+    def _serve(self) -> None:
+        with suppress(KeyboardInterrupt):  # An interruption may come just after the job has ended.
+            while job := self.jobs.get():
+                job()
+
+    def interrupt(self, kind: type[BaseException]) -> None:
+        """Pass on what a signal raised in the main thread, or the job would go on while another worker has its item.
+
+        The job gets it once its current call returns. Only CPython can do this; elsewhere it finds its lease lost.
+        """
+        with suppress(ImportError, AttributeError):
+            import ctypes
+
+            ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(self.ident or 0), ctypes.py_object(kind))
+
+
 class JobThreads:
-    """Runs blocking jobs. Python cannot interrupt a thread, so one that does not stop is left behind."""
+    """Runs blocking jobs. Python cannot interrupt a call in a thread, so one that does not stop is left behind."""
 
     def __init__(self) -> None:
         self._context = contextvars.copy_context()
-        self._idle: queue.SimpleQueue[Jobs] = queue.SimpleQueue()
+        self._idle: queue.SimpleQueue[_JobThread] = queue.SimpleQueue()
         self._closed = False
 
     def run(self, job: Callable[[], Any], hold: Hold) -> Any:
@@ -58,7 +79,7 @@ class JobThreads:
         hold.halted.add_done_callback(news.put)
         thread = self._take()
         try:
-            thread.put(call)
+            thread.jobs.put(call)
             while not (outcome.done() or hold.halted.done()) and (left := hold.limit_at - now()) > 0:
                 with suppress(queue.Empty):
                     news.get(timeout=min(left, 1))  # On Windows, Ctrl-C does not end a wait.
@@ -67,12 +88,14 @@ class JobThreads:
                 with suppress(queue.Empty):
                     news.get(timeout=left)
         except BaseException as error:
-            thread.put(None)
             if is_interruption(error):
                 hold.session.clean_up(hold.give_up())
+            if not outcome.done():
+                thread.interrupt(KeyboardInterrupt if isinstance(error, KeyboardInterrupt) else SystemExit)
+            thread.jobs.put(None)
             raise
         if not outcome.done():
-            thread.put(None)
+            thread.jobs.put(None)
             log.warning("the job of %s does not stop, so the worker leaves its thread behind", hold.grant["key"])
             raise TimeoutError("the job did not stop in time")
         self._idle.put(thread)
@@ -84,22 +107,15 @@ class JobThreads:
         self._closed = True
         with suppress(queue.Empty):
             while True:
-                self._idle.get_nowait().put(None)
+                self._idle.get_nowait().jobs.put(None)
 
-    def _take(self) -> Jobs:
+    def _take(self) -> _JobThread:
         """Threads are reused, because a job may keep a connection in a thread-local variable."""
         with suppress(queue.Empty):
             return self._idle.get_nowait()
-        jobs: Jobs = queue.SimpleQueue()
+        thread = _JobThread(self._context.copy())
         try:
-            threading.Thread(
-                target=self._context.copy().run, args=[_serve, jobs], name="raftboard-job", daemon=True
-            ).start()
+            thread.start()
         except RuntimeError as error:
             raise StopWork(f"{error}: give the job's calls a timeout, so that hung threads end") from error
-        return jobs
-
-
-def _serve(jobs: Jobs) -> None:
-    while job := jobs.get():
-        job()
+        return thread

@@ -2,10 +2,11 @@
 
 from collections.abc import AsyncIterator
 
-from ._backlog import Backlog, compile_pattern, prerequisites
+from ._backlog import Backlog, prerequisites
 from ._client import Client
 from ._engine import log
 from ._errors import Error, Forbidden
+from ._patterns import compile_pattern
 from ._records import Object
 from ._session import get
 
@@ -21,6 +22,8 @@ NOTHING_POSTED = "so nothing was posted"
 async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -> None:
     board = await client._send(get(f"/v1/boards/{client._config.board}"))
     await client._run.compute(_check_items, backlog, board)
+    if "budget_bytes" not in board.get("room", ()):  # Feature level 3 has brought it.
+        await client._run.compute(_refuse_steered, backlog)
     if needs_room:
         await _check_room(client, backlog, board)
 
@@ -46,6 +49,13 @@ def _check_items(backlog: Backlog, board: Object) -> None:
                 got=size,
                 limit=limit,
             )
+
+
+def _refuse_steered(backlog: Backlog) -> None:
+    for row in (row for request in backlog.requests for row in request["items"]):
+        if "after" in row or "for" in row:
+            message = f"{row['key']} has an assignee or after entries, which need feature level 3, {NOTHING_POSTED}"
+            raise Error.make("not_active", message, "upgrade the nodes, or post the item without them", key=row["key"])
 
 
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:

@@ -13,7 +13,7 @@ from ._records import Object, Record, millis
 from ._session import get, post
 
 _UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
-_RATE = re.compile(r"(\d+) */ *(\d+(?:\.\d+)?)? *(ms|s|m|h|d|sec|second|min|minute|hour|day)(?:(?<=\w{3})s)?")
+_RATE = re.compile(r"(\d+) */ *(\d+(?:\.\d+)?)? *(ms|s|m|h|d|sec|second|min|minute|hrs?|hour|day)(?:(?<=\w{3})s)?")
 
 
 class Rate(NamedTuple):

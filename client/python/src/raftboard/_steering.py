@@ -44,7 +44,7 @@ class SteeringCalls(Client):
         *,
         reason: str = "",
         dependents: bool = False,
-        status: str | Sequence[str] = (),
+        status: str | Sequence[str] | None = None,
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Steered:
@@ -61,7 +61,7 @@ class SteeringCalls(Client):
         self,
         items: str | Sequence[str],
         *,
-        status: str | Sequence[str] = "parked",
+        status: str | Sequence[str] | None = "parked",
         note: str = "",
         dry_run: bool = False,
         idempotency_key: str | None = None,
@@ -70,8 +70,8 @@ class SteeringCalls(Client):
 
         The next claimant finds the note and the earlier result in `lease.retried`. See `cancel` for the rest.
         """
-        # Without a status, the route only ends delays.
-        return await self._steer("retry", items, status or "parked", dry_run, idempotency_key, given(note=note or None))
+        status = "parked" if status is None else status  # Without a status, the route only ends delays.
+        return await self._steer("retry", items, status, dry_run, idempotency_key, given(note=note or None))
 
     async def edit(
         self,
@@ -84,7 +84,7 @@ class SteeringCalls(Client):
         assignee: str | None = None,
         value: Any = _UNCHANGED,
         reason: str = "",
-        status: str | Sequence[str] = (),
+        status: str | Sequence[str] | None = None,
         dry_run: bool = False,
         idempotency_key: str | None = None,
     ) -> Steered:
@@ -109,15 +109,17 @@ class SteeringCalls(Client):
         self,
         verb: str,
         items: str | Sequence[str],
-        status: str | Sequence[str],
+        status: str | Sequence[str] | None,
         dry_run: bool,
         key: str | None,
         body: Object,
     ) -> Steered:
+        if status is not None and not status:  # A list that was computed must not widen the selection.
+            raise ValueError("status is empty: name a status, or leave it out for the usual ones")
         selection: Object = {"pattern": items} if isinstance(items, str) else {"keys": list(items)}
         if selection.get("keys") == []:
             return Steered.parse({"changed": 0, "dry_run": dry_run})
-        statuses = [status] if isinstance(status, str) else list(status)
+        statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
         with needs_new_node():
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))

@@ -1,0 +1,35 @@
+"""Matches keys against patterns as the board does."""
+
+import re
+from bisect import bisect_left
+from collections.abc import Collection, Sequence
+
+
+def compile_pattern(pattern: str) -> re.Pattern[str]:
+    return re.compile(re.escape(pattern).replace(r"\*\*", ".+").replace(r"\*", "[^/]*"))
+
+
+def _later_parts(pattern: str) -> list[str]:
+    return [part for part in pattern.split("*")[1:] if part]
+
+
+class KeyFinder:
+    """Finds the keys of many patterns. A list may have a last step for each of thousands of groups."""
+
+    def __init__(self, keys: Collection[str], patterns: Collection[str]) -> None:
+        self._sorted = sorted(keys) if patterns else []
+        self._containing: dict[str, list[str]] = {part: [] for pattern in patterns for part in _later_parts(pattern)}
+        lengths = set(map(len, self._containing))
+        for key in keys if lengths else ():
+            for part in self._containing.keys() & {key[at : at + n] for n in lengths for at in range(len(key) - n + 1)}:
+                self._containing[part].append(key)
+
+    def candidates(self, pattern: str) -> Sequence[str]:
+        """The keys that share the rarest literal part of one of the patterns."""
+        prefix = pattern.partition("*")[0]
+        start, end = bisect_left(self._sorted, prefix), bisect_left(self._sorted, prefix + "\U0010ffff")
+        fewest = min((self._containing[part] for part in _later_parts(pattern)), key=len, default=None)
+        return fewest if fewest is not None and len(fewest) < end - start else self._sorted[start:end]
+
+    def matches(self, pattern: str) -> list[str]:
+        return list(filter(compile_pattern(pattern).fullmatch, self.candidates(pattern)))
