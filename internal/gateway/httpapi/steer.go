@@ -159,6 +159,8 @@ func (in steeredItems) selection() (client.Selection, error) {
 		return items, badRequest("pattern", `add a pattern, such as "claims/*"`, "text, holder, failure, stalled and retrying filter the items of a pattern")
 	case in.Generation != nil && in.Key == "":
 		return items, badRequest("if_generation", "name one item in key", "if_generation is for a single item")
+	case in.Status != nil && len(in.Status) == 0: // a list that was computed must not widen the selection
+		return items, badRequest("status", "name a status, or leave the list out for the usual ones", "status is empty")
 	case in.derivedStatus() && len(in.Status) > 1:
 		return items, badRequest("status", "send a request for each", "stalled and retrying cannot be combined with another status")
 	}

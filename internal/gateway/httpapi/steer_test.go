@@ -151,7 +151,8 @@ func TestAFilterSteersOnlyWhatItFinds(t *testing.T) {
 			c.call(200, "POST /items/retry", `{"key":"claims/a","status":"parked","if_generation":2,"expect":1}`, "Idempotency-Key: one").want(`{"changed":` + changed + `}`)
 		}
 		for _, body := range []string{`{}`, `{"key":"claims/*"}`, `{"key":"claims/a","pattern":"claims/*"}`, `{"key":"claims/a","text":"x"}`,
-			`{"pattern":"claims/*","if_generation":1}`, `{"pattern":"claims/*","status":["stalled","ready"]}`, `{"pattern":"claims/*","status":"gone"}`} {
+			`{"pattern":"claims/*","if_generation":1}`, `{"pattern":"claims/*","status":["stalled","ready"]}`, `{"pattern":"claims/*","status":"gone"}`,
+			`{"pattern":"claims/*","status":[]}`} {
 			c.call(400, "POST /items/cancel", body)
 		}
 	})
