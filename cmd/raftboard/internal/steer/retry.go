@@ -26,6 +26,7 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			apply: func(ctx context.Context, b *client.Board, items client.Selection) (client.Steered, error) {
 				return b.Retry(ctx, items, opts)
 			},
+			belowLevel3: a.retryOneByOne,
 			instead: func(key string, status boardpb.ItemStatus) string {
 				if !slices.Contains(statuses{ready, blocked, held}, status) {
 					return ""
@@ -34,4 +35,21 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			}}, nil)
 	c.Flags().StringVar(&opts.Note, "note", "", "give this note to whoever claims the items next")
 	return c
+}
+
+// retryOneByOne is for those whom a hint has led to retry, although their cluster only has unpark and reopen.
+func (a *app) retryOneByOne(s selection) string {
+	isParked, isDone := len(s.Statuses) == 0 || slices.Equal(s.Statuses, statuses{parked}), slices.Equal(s.Statuses, statuses{done})
+	switch {
+	case s.DryRun:
+	case isParked && s.isKey():
+		return a.console.Hint("{unpark $key}", s.Pattern)
+	case isParked:
+		return a.console.Hint("{claims $pattern --parked -o name} | xargs -I KEY {unpark KEY}", s.Pattern)
+	case isDone && s.isKey():
+		return a.console.Hint("{reopen $key}", s.Pattern)
+	case isDone:
+		return a.console.Hint("{claims $pattern --done -o name} | xargs -I KEY {reopen KEY}", s.Pattern)
+	}
+	return ""
 }

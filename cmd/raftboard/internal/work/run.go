@@ -224,6 +224,10 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 		text = "the command postponed " + key + ", which used no attempt"
 	case lease.Ended().Cause != boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		return nil
+	case outcome == client.AttemptDone && !stopped: // the completion was on its way when the time ran out
+		return nil
+	case outcome == client.AttemptDone, outcome == client.AttemptGivenBack: // the command had ended the attempt itself
+		text = fmt.Sprintf("%s was %s when its time limit of %v ended", key, outcome, f.timeLimit)
 	case outcome == client.AttemptParked:
 		text = fmt.Sprintf("%s exceeded its time limit of %v on its last attempt, and is parked", key, f.timeLimit)
 	default:
