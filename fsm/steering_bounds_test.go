@@ -251,3 +251,39 @@ func BenchmarkClaimBehindABacklog(b *testing.B) {
 		})
 	}
 }
+
+func TestACancelInStepsLeavesTheDependentsOfAnItemOutsideItsSelection(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postMany(state.SteerPerStep, &boardpb.Item{Key: "claims/a-%d"})
+	r.must("enqueue claims/b 1 ; claims/c 1 needs=claims/b")
+	r.must(`op cancel_items {items {pattern: "claims/b"}}`)
+	total, _ := r.inSteps(`cancel_items {items {pattern: "claims/*" statuses: ITEM_STATUS_READY} dependents: true}`, func() {})
+	if total.Changed != state.SteerPerStep || r.board().Lease("claims/c").Cancelled {
+		t.Errorf("the cancel counted %v, and left %v", total, r.board().Lease("claims/c"))
+	}
+}
+
+func TestADryRunCountsADependentOnceThatAnEarlierStepHasPassed(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must("enqueue claims/z 1")
+	r.postMany(state.SteerScan+100, &boardpb.Item{Key: "claims/a-%d", Needs: []string{"claims/z"}})
+	total, steps := r.inSteps(`cancel_items {items {pattern: "claims/*" dry_run: true} dependents: true}`, func() {})
+	if total.Changed != state.SteerScan+101 || total.Dependents != 0 || steps < 2 {
+		t.Errorf("%d steps counted %v", steps, total)
+	}
+}
+
+func TestPostingALastStepDoesNotTouchTheOthers(t *testing.T) {
+	work := func(others int) uint64 {
+		r := newRoomyQueue(t)
+		for i := range others {
+			r.postItems([]*boardpb.Item{{Key: fmt.Sprint("claims/report-", i), Value: []byte("1"), After: []string{"claims/*"}}})
+		}
+		before := r.fsm.machine.state.Work()
+		r.postItems([]*boardpb.Item{{Key: "claims/report", Value: []byte("1"), After: []string{"claims/*"}}})
+		return r.fsm.machine.state.Work() - before
+	}
+	if few, many := work(10), work(200); many > 2*few {
+		t.Errorf("the post took %d units of work beside 10 other last steps, and %d beside 200", few, many)
+	}
+}

@@ -122,7 +122,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	if r := CheckWaitsExist(x, item.Needs, item.After); r != nil {
 		return r
 	}
-	r := put(x, write{key: item.Key, value: item.Value, source: item.Source, summary: item.Summary, cites: item.Cites})
+	r := put(x, write{key: item.Key, value: item.Value, source: item.Source, summary: item.Summary, cites: item.Cites, after: item.After})
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
@@ -134,7 +134,7 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	}
 	l := state.CloneLease(x.Lease(item.Key))
 	l.Priority, l.Needs, l.ExpectedDependents = item.Priority, item.Needs, expectedDependents
-	l.Assignee, l.After = item.Assignee, item.After
+	l.Assignee = item.Assignee
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
 	}

@@ -23,9 +23,10 @@ type write struct {
 	fence      *boardpb.LeaseRef
 	cites      []string
 	summary    string
-	keep       bool // the key outlives the item of forClaim
-	unique     bool // an item that is there already is not added again, where the namespace says so
-	always     bool // the result of a finished item: may use the reserve above the cap
+	after      []string // what a new item comes after; without it, the item would count for its own patterns
+	keep       bool     // the key outlives the item of forClaim
+	unique     bool     // an item that is there already is not added again, where the namespace says so
+	always     bool     // the result of a finished item: may use the reserve above the cap
 }
 
 // constant: the operations on entries.
@@ -264,7 +265,7 @@ func store(x *state.Txn, space *state.Space, w write, lease *boardpb.Lease, post
 		x.KeepOnlyNewest(w.key)
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {
-		followPost(x, w.key, lease)
+		followPost(x, w.key, lease, w.after)
 	}
 	succeeded(x, w.key)
 	kind, n := boardpb.Kind_KIND_SET, x.Counters()
@@ -325,7 +326,7 @@ func checkLine(space *state.Space, w write) *boardpb.Result {
 
 // followPost keeps the lease record of a key in step with its entry: the first version
 // posts the item and puts it in the queue, and an accepted write of the holder renews.
-func followPost(x *state.Txn, key string, lease *boardpb.Lease) {
+func followPost(x *state.Txn, key string, lease *boardpb.Lease, after []string) {
 	posted := x.Key(key).Live()
 	switch l := x.Lease(key); {
 	case lease != nil:
@@ -335,10 +336,10 @@ func followPost(x *state.Txn, key string, lease *boardpb.Lease) {
 			x.PutLease(next)
 		}
 	case l == nil:
-		x.PutLease(x.CloneLease(&boardpb.Lease{Key: key, State: free, Generation: x.FirstGeneration(key), Posted: posted, Rev: x.Rev()}))
+		x.PutLease(x.CloneLease(&boardpb.Lease{Key: key, State: free, Generation: x.FirstGeneration(key), Posted: posted, After: after, Rev: x.Rev()}))
 	case l.Posted != posted:
 		next := state.CloneLease(l)
-		next.Posted, next.Rev = posted, x.Rev()
+		next.Posted, next.After, next.Rev = posted, after, x.Rev()
 		if !posted {
 			// The item is gone, and with it what became of it; the generation stays.
 			next.State, next.FreeTMs, next.Owner, next.Loop, next.ResultRef = free, 0, "", "", ""
@@ -384,7 +385,7 @@ func Delete(x *state.Txn, o *boardpb.Delete) *boardpb.Result {
 		x.KeepOnlyNewest(o.Key) // its items have no other end
 	}
 	if space.Mode == boardpb.Mode_MODE_LEASED {
-		followPost(x, o.Key, lease)
+		followPost(x, o.Key, lease, nil)
 	}
 	succeeded(x, o.Key)
 	x.Counters().Deletes++

@@ -63,7 +63,7 @@ func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease,
 	if r := mayPost(x, l.Key); r != nil {
 		return nil, r
 	}
-	poster := Poster(x, l)
+	poster, replaced := Poster(x, l), inputOf(x, l)
 	r := store(x, x.Space(l.Key), write{key: l.Key, value: value}, nil, false)
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, r
@@ -71,6 +71,9 @@ func ReplaceInput(x *state.Txn, l *boardpb.Lease, value []byte) (*boardpb.Lease,
 	next := x.CloneLease(x.Lease(l.Key))
 	if next.PostedVersion, next.Poster = r.Version, ""; poster != Caller(x) {
 		next.Poster = poster
+	}
+	if replaced != nil { // a restore counts the delay from the input's wall time
+		next.DelayMs = max(0, next.DelayMs-max(0, x.Wall()-replaced.WallMs))
 	}
 	return next, nil
 }

@@ -229,6 +229,7 @@ func BoardClose(s *state.State, c *boardpb.Command, o *boardpb.BoardClose) *boar
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: closed}
 	}
 	x.Close()
+	x.ForgetGrants()
 	endWaits(x, "", &boardpb.Result{Code: boardpb.Code_CODE_STOPPING, Field: x.BoardName(), Limit: x.ClosedRev()})
 	CountIdle(x)
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_BOARD_CLOSE, Surface: boardpb.Surface_SURFACE_BOARD})

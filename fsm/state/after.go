@@ -133,13 +133,17 @@ func (x *Txn) linkAfter(old, l *boardpb.Lease) (flipped []string) {
 			}
 		}
 		if len(activeAfter(l)) > 0 {
-			x.rewire(l.Key)
+			x.rewire(l)
 		}
 	}
 	if edited {
-		l.Unmatched = x.neverMatched(l.After)
+		l.Unmatched = x.neverMatched(l.After) &^ matchedBefore(old, l.After)
+	} else if l.Unmatched != 0 && l.Pending() && !old.Pending() { // it followed nothing meanwhile
+		l.Unmatched &= x.neverMatched(l.After)
 	}
-	if l.Awaiting, l.Unmatched = x.awaits(l); l.Awaiting != old.GetAwaiting() && l.Status() != old.Status() {
+	l.Awaiting, l.Unmatched = x.awaits(l)
+	// A fork of an earlier rev can count Awaiting anew, but not Unmatched.
+	if l.Unmatched != old.GetUnmatched() || l.Awaiting != old.GetAwaiting() && l.Status() != old.Status() {
 		l.Rev = x.Rev()
 	}
 	return flipped
@@ -164,6 +168,18 @@ func (x *Txn) neverMatched(after []string) (bits uint32) {
 		if !slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool { return p.Covers(groupPattern(g)) }) {
 			bits |= bit
 		}
+	})
+	return bits
+}
+
+// matchedBefore marks the patterns of an edited list that no longer waited for a first match in the old one.
+func matchedBefore(old *boardpb.Lease, after []string) (bits uint32) {
+	Patterns(old.GetAfter(), func(was string, oldBit uint32) {
+		Patterns(after, func(entry string, bit uint32) {
+			if entry == was && old.Unmatched&oldBit == 0 {
+				bits |= bit
+			}
+		})
 	})
 	return bits
 }

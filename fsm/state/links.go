@@ -61,25 +61,62 @@ func eachPair(pairs *btree.Set[string], prefix string, each func(head, key strin
 	})
 }
 
-// rewire notes an item whose links this Txn has made, so that the index does not have them yet.
-func (x *Txn) rewire(key string) {
+// newLinks are the links that a Txn has made, which the board's index does not have yet. Most Txns never read
+// them, so they are indexed only when one does.
+type newLinks struct {
+	unindexed []itemLinks
+	byHead    map[string][]string
+	known     map[link]bool // each link, and each key with no head
+}
+
+type itemLinks struct {
+	key          string
+	needs, after []string
+}
+
+type link struct{ head, key string }
+
+func (n *newLinks) reset() {
+	clear(n.unindexed)
+	*n = newLinks{unindexed: n.unindexed[:0]}
+}
+
+func (n *newLinks) index() {
+	if n.known == nil && len(n.unindexed) > 0 {
+		n.byHead, n.known = map[string][]string{}, map[link]bool{}
+	}
+	for _, item := range n.unindexed {
+		n.known[link{key: item.key}] = true
+		for _, head := range slices.Concat(item.needs, item.after) {
+			if l := (link{head, item.key}); !n.known[l] {
+				n.known[l], n.byHead[head] = true, append(n.byHead[head], item.key)
+			}
+		}
+	}
+	clear(n.unindexed)
+	n.unindexed = n.unindexed[:0]
+}
+
+// rewire notes that this Txn has linked an item.
+func (x *Txn) rewire(l *boardpb.Lease) {
 	if x.AtLevel(Level3) {
-		x.rewired.put(key, struct{}{}, false)
+		x.newLinks.unindexed = append(x.newLinks.unindexed, itemLinks{l.Key, l.Needs, l.After})
 	}
 }
 
 // linked calls each for the items whose list has a head: first those of the index, in the order of their keys,
 // then those that this Txn has linked.
 func (x *Txn) linked(index *links, head string, list func(*boardpb.Lease) []string, each func(*boardpb.Lease) bool) {
+	x.newLinks.index()
 	more := true
 	eachPair(&index.pairs, head+"\x00", func(_, key string) bool {
-		if l := x.Lease(key); len(list(l)) > 0 && x.rewired.lookup(key) == nil {
+		if l := x.Lease(key); len(list(l)) > 0 && !x.newLinks.known[link{key: key}] {
 			more = each(l)
 		}
 		return more
 	})
-	for i := 0; more && i < len(x.rewired.list); i++ {
-		if l := x.Lease(x.rewired.list[i].key); slices.Contains(list(l), head) {
+	for i := 0; more && i < len(x.newLinks.byHead[head]); i++ {
+		if l := x.Lease(x.newLinks.byHead[head][i]); slices.Contains(list(l), head) {
 			more = each(l)
 		}
 	}

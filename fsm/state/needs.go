@@ -56,7 +56,7 @@ func (x *Txn) linkNeeds(old, l *boardpb.Lease) {
 	}
 	if len(activeNeeds(l)) > 0 {
 		l.Unmet = x.addDependent(l, +1)
-		x.rewire(l.Key)
+		x.rewire(l)
 	} else if l != nil {
 		l.Unmet = 0
 	}

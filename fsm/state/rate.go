@@ -57,6 +57,18 @@ func (x *Txn) SlideWindows() {
 	})
 }
 
+// ForgetGrants empties the windows of a board that closes, so that time no longer changes it.
+func (x *Txn) ForgetGrants() {
+	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
+		if r := x.Rule(pattern); len(r.GetGrants()) > 0 {
+			r = CloneRule(r)
+			r.Grants = nil
+			x.PutRule(r)
+		}
+		return true
+	})
+}
+
 // followRate moves the deadline of a rule's oldest grants. Nobody renews it, so no grace delays it.
 func (s *State) followRate(b *board, old, r *boardpb.QueueRule) {
 	if t := oldestGrantEnd(old); t > 0 {

@@ -203,6 +203,8 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 	case *boardpb.SnapshotRecord_Lease:
 		if l := v.Lease; isDone(l) && s.AtLevel(Level2) { // keep_done_ms starts anew, or it could empty a backup at once
 			l.AcquiredTMs, l.EndedTMs = s.T()-(l.EndedTMs-l.AcquiredTMs), s.T()
+		} else if l.Cancelled {
+			l.EndedTMs = s.T()
 		}
 	case *boardpb.SnapshotRecord_QueueRule: // its recent grants count for one more window at most
 		v.QueueRule = proto.CloneOf(v.QueueRule)

@@ -28,10 +28,10 @@ type Txn struct {
 
 	loopCopies []*boardpb.Loop // from CloneLoop
 
-	rules    []*ruleIndex     // those that it changed, or counts for
-	groups   []*afterGroup    // the same for entries of after
-	groupsOf *board           // which has those
-	rewired  staged[struct{}] // items whose needs or after it linked
+	rules    []*ruleIndex  // those that it changed, or counts for
+	groups   []*afterGroup // the same for entries of after
+	groupsOf *board        // which has those
+	newLinks newLinks
 
 	paths         *btree.Map[string, uint64] // of the files that this Txn leaves; nil: as they were
 	oldFrom       replaced                   // up to where history was given up for room
@@ -118,7 +118,7 @@ func (x *Txn) Discard() {
 	x.changed = 0
 	x.discardRules()
 	x.discardGroups()
-	x.rewired.reset()
+	x.newLinks.reset()
 	clear(x.answers)
 	x.answers = x.answers[:0]
 	x.served, x.trimmedOnly = nil, nil

@@ -33,6 +33,9 @@ func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 }
 
 func (c canceller) cancelOne(l *boardpb.Lease) {
+	if c.items.DryRun && l.Key < c.items.From && c.selects(l) { // an earlier step has counted it
+		return
+	}
 	if c.selects(l) {
 		c.tally.Changed++
 	} else {

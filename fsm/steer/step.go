@@ -107,6 +107,9 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 	var refused *boardpb.Result
 	s.walk(func(key string, status boardpb.ItemStatus) bool {
 		if s.scanned++; s.full() || s.scanned > state.SteerScan && !s.unbounded {
+			if status == other && s.wouldResume(s.x.Lease(key), also) {
+				return true
+			}
 			out.Key = key
 			return false
 		}
@@ -129,6 +132,11 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 		return refused
 	}
 	return out
+}
+
+// wouldResume tells whether the next step, if it began at l, would take l for an item that this one left unfinished.
+func (s *step) wouldResume(l *boardpb.Lease, also func(*boardpb.Lease) bool) bool {
+	return l.Dependents > 0 && !s.selects(l) && !also(l)
 }
 
 // refuse answers for a pattern that can have no items, and for a single key that cannot be changed.
