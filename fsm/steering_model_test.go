@@ -57,8 +57,10 @@ func (w *queueWalk) steer() {
 		w.editItems()
 	case n < 17:
 		w.setRule()
-	case n < 19:
+	case n < 18:
 		w.under(w.anyLoop(), `op claim_next {pattern: "%s" duration_ms: 9000 time_limit_ms: 2000 wait_ms: %d}`, w.pattern(), pick(w, 0, 9000))
+	case n < 19:
+		w.under(w.anyLoop(), `op claim {key: "%s" duration_ms: 9000 time_limit_ms: 100}`, w.keyThatIs("ready"))
 	default:
 		if l := w.board().Lease(w.keyThatIs("held")); l.Status().Word() == "held" && w.board().Loop(l.Loop) != nil {
 			got := w.under(l.Loop, `op release {key: "%s" generation: %d retry_after_ms: 2000}`, l.Key, l.Generation)

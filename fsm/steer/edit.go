@@ -133,5 +133,9 @@ func (e editor) checkWaits(l *boardpb.Lease) *boardpb.Result {
 	} else {
 		e.scanned += e.cycles.Work - before
 	}
+	// A dry run has not edited the items before l, so it cannot tell whether a cycle through them would remain.
+	if e.items.DryRun && slices.ContainsFunc(cycle, func(key string) bool { return key < l.Key && e.selects(e.x.Lease(key)) }) {
+		return nil
+	}
 	return board.RefuseCycle(cycle)
 }
