@@ -108,7 +108,7 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 	case o.Rate.GetCount() > state.MaxRate:
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
 	case o.Rate.GetCount() > 0 && (o.Rate.PerMs < 1 || o.Rate.PerMs > state.MaxDelayMs):
-		return bad("rate", "a window of %d ms; give 1 to %d (366 days)", o.Rate.PerMs, int64(state.MaxDelayMs))
+		return bad("rate", "per_ms is %d; give a window of 1 to %d (366 days)", o.Rate.PerMs, int64(state.MaxDelayMs))
 	}
 	return checkText("reason", o.Reason, state.MaxText)
 }

@@ -20,7 +20,7 @@ func ParseRate(text string) (count uint32, per time.Duration, err error) {
 	per, known := parseWindow(window)
 	switch {
 	case err != nil || !known:
-		return 0, 0, fmt.Errorf("%q is not a rate such as 100/m or 5/10s: give a whole number, a slash, and s, m, h, d or a duration; none means no limit", text)
+		return 0, 0, fmt.Errorf("%q is not a rate such as 100/m or 5/10s: give a whole number, a slash, and s, m, h, d or a duration, as in 1/2s for half an item a second; none means no limit", text)
 	case per < time.Millisecond || per > 366*day || per%time.Millisecond != 0:
 		return 0, 0, fmt.Errorf("the time of the rate %q must be a whole number of milliseconds, from 1ms to 366d", text)
 	case n == 0:

@@ -73,7 +73,7 @@ func (s *staff) steer(working context.Context, workers *sync.WaitGroup) {
 			if err != nil {
 				return
 			}
-			defer c.Close()
+			defer func() { _ = c.Close() }()
 			p := &process{staff: s, name: name, as: name, c: c, dice: s.env.dice(-4 - n), lane: l, scripted: true}
 			l.script(&script{process: p})
 			closeLoop(s.hard, p.loop)

@@ -75,7 +75,7 @@ func ask(ctx context.Context, web *http.Client, url string, lease *client.Lease)
 	if err != nil {
 		return done, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusTooManyRequests: // nothing is wrong with the prompt, so this uses no attempt

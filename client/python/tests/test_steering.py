@@ -109,7 +109,7 @@ def test_stuck_names_the_step_for_each_cause(board):
     board.cancel("claims/a")
     with pytest.raises(raftboard.Stuck, match=r"put claims/a back.*that claims/report comes after") as stuck:
         board.work("claims/*", lambda lease: 1, until_empty=True)
-    assert "unpark" not in stuck.value.hint
+    assert "fix the cause" not in stuck.value.hint
     assert stuck.value.summary == raftboard.WorkSummary(done=1)
 
 

@@ -70,7 +70,7 @@ def _ending(hold: Hold) -> str:
 
 def _stuck(pattern: str, queue: Queue) -> Stuck:
     steps = {
-        "parked": "fix and unpark {} with board.retry",
+        "parked": "fix the cause, and put {} back with board.retry",
         "cancelled": 'put {} back with board.retry(status="cancelled"), '
         "or give up what needs it with board.cancel(dependents=True)",
         "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",

@@ -21,12 +21,14 @@ import (
 )
 
 func (a *app) queueCommand() *cobra.Command {
+	pause, resume, finish := a.pauseCommand(), a.resumeCommand(), a.finishCommand()
+	pause.SuggestFor, resume.SuggestFor, finish.SuggestFor = []string{"stop"}, []string{"unpause", "start"}, []string{"close"}
 	return cli.Noun(cli.Verb{Use: "queue", Short: "Pause or limit a queue, or keep it open for more work",
 		Long: `A rule applies to all the items of a pattern, whichever worker claims them. An item starts only if
 every rule that matches it allows that. Changing a rule needs the orchestrator or operator role.`,
 		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
 raftboard queue list`},
-		a.listCommand(), a.pauseCommand(), a.resumeCommand(), a.limitCommand(), a.openCommand(), a.finishCommand())
+		a.listCommand(), pause, resume, a.limitCommand(), a.openCommand(), finish)
 }
 
 // ruleChange is the rule of a pattern before and after a command. Either is nil if there is none.

@@ -23,7 +23,7 @@ func (a *app) explainStuck(e *client.StuckError) error {
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	switch {
 	case len(parked) == 1 && e.Parked <= 1:
-		steps = append(steps, a.console.Hint("fix the cause, run {unpark $key}, and start work again; {claims-parked} lists all parked items", parked[0]))
+		steps = append(steps, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked} lists all parked items", parked[0]))
 	case len(parked) > 0 || e.Parked > 0:
 		pattern := e.Pattern
 		if slices.ContainsFunc(parked, func(key string) bool { return !matches(e.Pattern, key) }) { // a prerequisite from another queue
