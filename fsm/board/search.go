@@ -25,7 +25,6 @@ type SearchFilter struct {
 	OldestFirst bool // return the items that were claimed longest ago, in one page
 	Limit       uint32
 	After       string
-	Failure     func(*boardpb.Lease) bool // only the parked or retrying items that pass this test
 }
 
 // Match is a key that Search found. It has an entry, a lease or both.
@@ -54,7 +53,12 @@ type Matches struct {
 
 // Search finds keys and items in the order of their keys. Its time is linear in what it looks at.
 func Search(b *state.Board, f SearchFilter) (out Matches, r *boardpb.Result) {
-	s, r := newSearch(b, f)
+	return SearchFailures(b, f, nil)
+}
+
+// SearchFailures is a Search among the parked or retrying items that pass a test. A nil test does not restrict.
+func SearchFailures(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool) (out Matches, r *boardpb.Result) {
+	s, r := newSearch(b, f, failure)
 	if r != nil {
 		return out, r
 	}
@@ -98,13 +102,14 @@ func claimedEarlier(a, b *boardpb.Lease) int {
 // search is a filter that was checked.
 type search struct {
 	SearchFilter
+	failure func(*boardpb.Lease) bool
 	b       *state.Board
 	pattern state.Pattern
 	status  boardpb.ItemStatus
 }
 
-func newSearch(b *state.Board, f SearchFilter) (s *search, r *boardpb.Result) {
-	s = &search{SearchFilter: f, b: b, status: boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(f.Status)])}
+func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool) (s *search, r *boardpb.Result) {
+	s = &search{SearchFilter: f, failure: failure, b: b, status: boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(f.Status)])}
 	s.Text = strings.ToLower(f.Text)
 	if f.Status == "stalled" {
 		s.status = boardpb.ItemStatus_ITEM_STATUS_HELD
@@ -118,7 +123,7 @@ func newSearch(b *state.Board, f SearchFilter) (s *search, r *boardpb.Result) {
 		r = bad("oldest_first", "it needs a status, and has no further pages")
 	case f.After != "" && state.CheckKey(f.After) != "":
 		r = checkAfter(state.CheckKey(f.After))
-	case (f.Status != "" || f.Failure != nil) && f.Pattern != "":
+	case (f.Status != "" || failure != nil) && f.Pattern != "":
 		s.pattern, _, r = itemPattern(b, f.Pattern)
 	default:
 		s.pattern, r = readPattern(b, cmp.Or(f.Pattern, "**"))
@@ -132,12 +137,12 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 	item := func(key string, l *boardpb.Lease) bool {
 		matches := s.pattern.Match(key) && (s.Holder == "" || l.Owner == s.Holder) &&
 			(s.Status != "stalled" || s.stalled(l)) && (s.Status != "retrying" || state.Retrying(l)) &&
-			(s.Failure == nil || (s.status == 0 || l.Status() == s.status) && s.Failure(l)) &&
+			(s.failure == nil || (s.status == 0 || l.Status() == s.status) && s.failure(l)) &&
 			(s.Text == "" || s.hasText(key, s.b.Key(key)) || s.contains(l.Reason))
 		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
 	}
 	switch {
-	case s.Failure != nil, s.Status == "retrying":
+	case s.failure != nil, s.Status == "retrying":
 		s.b.TriedItems(from, item)
 	case s.status != 0:
 		s.b.ItemsWithStatus(s.status, from, item)

@@ -13,12 +13,13 @@ const desksPerPage = 1000
 func search(b *state.Board, actor *boardpb.Actor, q *wirepb.SearchQuery, answer *wirepb.ReadResponse) (refused *boardpb.Result) {
 	filter := board.SearchFilter{Pattern: q.Pattern, Text: q.Text, Status: q.Status, Holder: q.Holder,
 		Count: q.Count, OldestFirst: q.OldestFirst, Limit: q.Limit, After: q.After}
+	var failure func(*boardpb.Lease) bool
 	if q.Failure != "" {
-		if filter.Failure, refused = insight.InGroup(q.Failure); refused != nil {
+		if failure, refused = insight.InGroup(q.Failure); refused != nil {
 			return refused
 		}
 	}
-	found, refused := board.Search(b, filter)
+	found, refused := board.SearchFailures(b, filter, failure)
 	if refused != nil {
 		return refused
 	}
