@@ -72,7 +72,7 @@ const (
 	MaxRate          = 1_000_000_000 // grants in one window
 	MaxSelectedKeys  = 1024          // that one steering command names
 	SteerScan        = 4096          // items that one of its steps looks at
-	SteerPerStep     = 256           // and changes
+	SteerPerStep     = 128           // and changes
 	SteerStepBytes   = 256 << 10     // of the values that one step of an edit stores
 	ExpiredPerStep   = 64            // done items that keep_done removes in one commit
 
