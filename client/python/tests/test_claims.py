@@ -175,7 +175,7 @@ def test_a_worker_runs_items_side_by_side_and_retries_failures(board):
 )
 def test_a_worker_parks_an_item_that_keeps_failing(board, function, reason):
     board.post_all([Item("claims/a", 1), Item("claims/b", 2, needs=["claims/a"])])
-    with pytest.raises(raftboard.Stuck, match="put claims/a back with board.retry"):
+    with pytest.raises(raftboard.Stuck, match=r"put claims/a back with board\.retry"):
         board.work("claims/*", function, until_empty=True, max_attempts=2, retry_after=0)
     assert record(board)["attempts"] == 2
     assert reason in record(board)["reason"]
