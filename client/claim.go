@@ -152,7 +152,7 @@ func (g grant) same(other grant) bool {
 // grants says whether a command can be granted a lease.
 func grants(cmd *boardpb.Command) bool {
 	switch op := cmd.Op.(type) {
-	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext, *boardpb.Command_PhaseLock:
+	case *boardpb.Command_Claim, *boardpb.Command_ClaimNext, *boardpb.Command_PhaseLock, *boardpb.Command_LockPaths:
 		return true
 	case *boardpb.Command_Complete:
 		return op.Complete.GetNext() != nil
@@ -181,6 +181,8 @@ func granted(cmd *boardpb.Command, res *boardpb.Result) []grant {
 			return out
 		}
 		return []grant{{grantedKey(cmd, res), res}}
+	case *boardpb.Command_LockPaths:
+		return grantedLocks(res)
 	case *boardpb.Command_Complete:
 		if len(res.Results) > 0 && res.Results[0].Outcome == boardpb.Outcome_OUTCOME_OK {
 			return []grant{{res.Results[0].Key, res.Results[0]}}
@@ -278,6 +280,9 @@ func (l *Loop) disown(cmd *boardpb.Command, inUse func(grant) bool) {
 // giveBackAll gives back the grants that are not inUse. With a nil inUse, none is.
 func (l *Loop) giveBackAll(unawaited []grant, inUse func(grant) bool) {
 	for _, g := range unawaited {
+		if _, lock := boardpb.LockPath(g.key); lock && g.res.Renewed {
+			continue // an earlier call took it
+		}
 		if inUse == nil || !inUse(g) {
 			l.giveBack(g.key, g.res.Generation)
 		}

@@ -123,7 +123,8 @@ func checkWait(wait time.Duration) error {
 // waitOf is how long a command may wait on the board: the server then holds its call for as long as
 // the call lasts.
 func waitOf(cmd *boardpb.Command) time.Duration {
-	return time.Duration(max(cmd.GetClaim().GetWaitMs(), cmd.GetClaimNext().GetWaitMs(), cmd.GetFileWait().GetWaitMs())) * time.Millisecond
+	return time.Duration(max(cmd.GetClaim().GetWaitMs(), cmd.GetClaimNext().GetWaitMs(), cmd.GetFileWait().GetWaitMs(),
+		cmd.GetLockPaths().GetWaitMs())) * time.Millisecond
 }
 
 // waiting is a claim that was answered, to be sent again as a new command that waits so long.

@@ -334,6 +334,7 @@ const (
 	EndedBy_ENDED_BY_EXECUTION   EndedBy = 11 // another execution began, with fresh phases
 	EndedBy_ENDED_BY_CANCELLED   EndedBy = 12 // feature level 3
 	EndedBy_ENDED_BY_TIME_LIMIT  EndedBy = 13 // feature level 3
+	EndedBy_ENDED_BY_ITEM_ENDED  EndedBy = 14 // of a lock on a path: the lease of its item ended (feature level 3)
 )
 
 // Enum value maps for EndedBy.
@@ -353,6 +354,7 @@ var (
 		11: "ENDED_BY_EXECUTION",
 		12: "ENDED_BY_CANCELLED",
 		13: "ENDED_BY_TIME_LIMIT",
+		14: "ENDED_BY_ITEM_ENDED",
 	}
 	EndedBy_value = map[string]int32{
 		"ENDED_BY_UNSPECIFIED": 0,
@@ -369,6 +371,7 @@ var (
 		"ENDED_BY_EXECUTION":   11,
 		"ENDED_BY_CANCELLED":   12,
 		"ENDED_BY_TIME_LIMIT":  13,
+		"ENDED_BY_ITEM_ENDED":  14,
 	}
 )
 
@@ -567,6 +570,8 @@ const (
 	Kind_KIND_CANCEL              Kind = 49 // holder and to: who held the item
 	Kind_KIND_EDIT                Kind = 50 // reason: the fields that changed, and why; to: the new assignee
 	Kind_KIND_QUEUE_SET           Kind = 51 // key: the pattern; reason: what changed, and why
+	Kind_KIND_LOCK                Kind = 52 // key: that of the lock, which LockPath decodes; reason: the item that it is for
+	Kind_KIND_UNLOCK              Kind = 53 // for any cause; holder: whose lock it was
 	// notes
 	Kind_KIND_CONFLICT       Kind = 64
 	Kind_KIND_REFUSED        Kind = 65
@@ -627,6 +632,8 @@ var (
 		49: "KIND_CANCEL",
 		50: "KIND_EDIT",
 		51: "KIND_QUEUE_SET",
+		52: "KIND_LOCK",
+		53: "KIND_UNLOCK",
 		64: "KIND_CONFLICT",
 		65: "KIND_REFUSED",
 		66: "KIND_FENCE_REJECTED",
@@ -683,6 +690,8 @@ var (
 		"KIND_CANCEL":              49,
 		"KIND_EDIT":                50,
 		"KIND_QUEUE_SET":           51,
+		"KIND_LOCK":                52,
+		"KIND_UNLOCK":              53,
 		"KIND_CONFLICT":            64,
 		"KIND_REFUSED":             65,
 		"KIND_FENCE_REJECTED":      66,
@@ -1669,6 +1678,9 @@ type Command struct {
 	//	*Command_RetryItems
 	//	*Command_EditItems
 	//	*Command_QueueSet
+	//	*Command_LockPaths
+	//	*Command_UnlockPaths
+	//	*Command_MarkRead
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2429,6 +2441,33 @@ func (x *Command) GetQueueSet() *QueueSet {
 	return nil
 }
 
+func (x *Command) GetLockPaths() *LockPaths {
+	if x != nil {
+		if x, ok := x.Op.(*Command_LockPaths); ok {
+			return x.LockPaths
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUnlockPaths() *UnlockPaths {
+	if x != nil {
+		if x, ok := x.Op.(*Command_UnlockPaths); ok {
+			return x.UnlockPaths
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetMarkRead() *MarkRead {
+	if x != nil {
+		if x, ok := x.Op.(*Command_MarkRead); ok {
+			return x.MarkRead
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -2729,6 +2768,19 @@ type Command_QueueSet struct {
 	QueueSet *QueueSet `protobuf:"bytes,173,opt,name=queue_set,json=queueSet,proto3,oneof"`
 }
 
+type Command_LockPaths struct {
+	// agents as a team
+	LockPaths *LockPaths `protobuf:"bytes,180,opt,name=lock_paths,json=lockPaths,proto3,oneof"`
+}
+
+type Command_UnlockPaths struct {
+	UnlockPaths *UnlockPaths `protobuf:"bytes,181,opt,name=unlock_paths,json=unlockPaths,proto3,oneof"`
+}
+
+type Command_MarkRead struct {
+	MarkRead *MarkRead `protobuf:"bytes,182,opt,name=mark_read,json=markRead,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -2872,6 +2924,12 @@ func (*Command_RetryItems) isCommand_Op() {}
 func (*Command_EditItems) isCommand_Op() {}
 
 func (*Command_QueueSet) isCommand_Op() {}
+
+func (*Command_LockPaths) isCommand_Op() {}
+
+func (*Command_UnlockPaths) isCommand_Op() {}
+
+func (*Command_MarkRead) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -7057,6 +7115,7 @@ type Retried struct {
 	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`                            // stored by another: show it fenced
 	ResultRef     string                 `protobuf:"bytes,3,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the result that was sent back, as key@version
 	Worker        string                 `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`                        // who had completed the item
+	Rev           uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`                             // of the retry, if it sent a result back
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7119,6 +7178,274 @@ func (x *Retried) GetWorker() string {
 	return ""
 }
 
+func (x *Retried) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+// LockPaths gives paths to the calling loop, all or none. A path covers what is below it, and "." covers everything.
+// Each lock is a lease under the key that LockKey makes, so keepalives, Heartbeat and Release work on it.
+//
+// The answer is ok, held or timeout, or not_ready with the field "deadlock" if the wait could never end by itself.
+// Result.locks then lists what was granted, in the order of the paths, or the first few that are in the way.
+type LockPaths struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Paths         []string               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`                                    // 1 to 256, of at most 1,024 bytes each
+	DurationMs    *int64                 `protobuf:"varint,2,opt,name=duration_ms,json=durationMs,proto3,oneof" json:"duration_ms,omitempty"` // absent: 60 s. A lock for an item takes none
+	WaitMs        int64                  `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`                   // how long to wait in line: 0 to 600,000
+	ForClaim      *LeaseRef              `protobuf:"bytes,4,opt,name=for_claim,json=forClaim,proto3" json:"for_claim,omitempty"`              // the locks last exactly as long as this lease of the calling loop
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockPaths) Reset() {
+	*x = LockPaths{}
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockPaths) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockPaths) ProtoMessage() {}
+
+func (x *LockPaths) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
+func (*LockPaths) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *LockPaths) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *LockPaths) GetDurationMs() int64 {
+	if x != nil && x.DurationMs != nil {
+		return *x.DurationMs
+	}
+	return 0
+}
+
+func (x *LockPaths) GetWaitMs() int64 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
+func (x *LockPaths) GetForClaim() *LeaseRef {
+	if x != nil {
+		return x.ForClaim
+	}
+	return nil
+}
+
+// UnlockPaths ends the locks of the calling loop on and below some paths. Without a loop, it ends those of all the
+// caller's loops. The answer's tally counts them as changed, and the locks of others there as forbidden. One command
+// ends at most 1,024; if more are left, the answer's next is 1.
+type UnlockPaths struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Paths         []string               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`            // 1 to 256
+	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"` // only the locks on exactly these paths, and none that is newer than this
+	Force         bool                   `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`           // also those of others; takes the role orchestrator or operator
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlockPaths) Reset() {
+	*x = UnlockPaths{}
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlockPaths) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlockPaths) ProtoMessage() {}
+
+func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
+func (*UnlockPaths) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *UnlockPaths) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *UnlockPaths) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *UnlockPaths) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+// PathLock is a lock as a caller is shown it, or a path that somebody waits for.
+type PathLock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"` // stored by another: show it fenced
+	Holder        string                 `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`
+	Loop          string                 `protobuf:"bytes,3,opt,name=loop,proto3" json:"loop,omitempty"`
+	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // above that of every earlier lock on the board; 0 while it waits
+	Item          string                 `protobuf:"bytes,5,opt,name=item,proto3" json:"item,omitempty"`              // the item that it is for
+	SinceWallMs   int64                  `protobuf:"varint,6,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"`
+	ExpiresInMs   int64                  `protobuf:"varint,7,opt,name=expires_in_ms,json=expiresInMs,proto3" json:"expires_in_ms,omitempty"` // unless it is renewed; of a lock for an item, that of the item's lease
+	DurationMs    int64                  `protobuf:"varint,8,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	Waiting       bool                   `protobuf:"varint,9,opt,name=waiting,proto3" json:"waiting,omitempty"`  // it is not held: the holder waits in line for it
+	Renewed       bool                   `protobuf:"varint,10,opt,name=renewed,proto3" json:"renewed,omitempty"` // in a grant: the loop held it already
+	Ended         bool                   `protobuf:"varint,11,opt,name=ended,proto3" json:"ended,omitempty"`     // in a grant that is answered again: it has ended since
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PathLock) Reset() {
+	*x = PathLock{}
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PathLock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PathLock) ProtoMessage() {}
+
+func (x *PathLock) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
+func (*PathLock) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *PathLock) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *PathLock) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *PathLock) GetLoop() string {
+	if x != nil {
+		return x.Loop
+	}
+	return ""
+}
+
+func (x *PathLock) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *PathLock) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *PathLock) GetSinceWallMs() int64 {
+	if x != nil {
+		return x.SinceWallMs
+	}
+	return 0
+}
+
+func (x *PathLock) GetExpiresInMs() int64 {
+	if x != nil {
+		return x.ExpiresInMs
+	}
+	return 0
+}
+
+func (x *PathLock) GetDurationMs() int64 {
+	if x != nil {
+		return x.DurationMs
+	}
+	return 0
+}
+
+func (x *PathLock) GetWaiting() bool {
+	if x != nil {
+		return x.Waiting
+	}
+	return false
+}
+
+func (x *PathLock) GetRenewed() bool {
+	if x != nil {
+		return x.Renewed
+	}
+	return false
+}
+
+func (x *PathLock) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
 // PhaseDefine makes phases, or changes name and expected keys of those that have data.
 type PhaseDefine struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7129,7 +7456,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7141,7 +7468,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7154,7 +7481,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -7177,7 +7504,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7189,7 +7516,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7202,7 +7529,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -7250,7 +7577,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7262,7 +7589,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7275,7 +7602,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -7302,7 +7629,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7314,7 +7641,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7327,7 +7654,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -7354,7 +7681,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7366,7 +7693,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7379,7 +7706,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -7407,7 +7734,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7419,7 +7746,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7432,7 +7759,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -7466,7 +7793,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7478,7 +7805,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7491,7 +7818,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -7527,7 +7854,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7539,7 +7866,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7552,7 +7879,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -7630,7 +7957,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7642,7 +7969,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7655,7 +7982,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -7695,7 +8022,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +8034,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +8047,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -7744,7 +8071,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7756,7 +8083,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7769,7 +8096,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -7827,7 +8154,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7839,7 +8166,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7852,7 +8179,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -7913,7 +8240,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7925,7 +8252,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7938,7 +8265,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Phase) GetId() string {
@@ -8100,7 +8427,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8112,7 +8439,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8125,7 +8452,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -8227,7 +8554,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8239,7 +8566,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8252,7 +8579,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -8415,7 +8742,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8427,7 +8754,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8440,7 +8767,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -8548,7 +8875,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8560,7 +8887,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8573,7 +8900,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -8697,7 +9024,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8709,7 +9036,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8722,7 +9049,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Entry) GetKey() string {
@@ -8883,7 +9210,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8895,7 +9222,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8908,7 +9235,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -8986,7 +9313,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8998,7 +9325,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9011,7 +9338,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Readers) GetRef() string {
@@ -9051,7 +9378,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9063,7 +9390,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9076,7 +9403,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -9147,7 +9474,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9159,7 +9486,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9172,7 +9499,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -9209,7 +9536,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9221,7 +9548,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9234,7 +9561,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Mark) GetRef() string {
@@ -9283,7 +9610,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9295,7 +9622,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9308,7 +9635,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Previous) GetOwner() string {
@@ -9425,13 +9752,14 @@ type Lease struct {
 	TimeLimitMs     int64    `protobuf:"varint,44,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`           // of the current attempt, from acquired_t_ms on
 	Retried         *Retried `protobuf:"bytes,45,opt,name=retried,proto3" json:"retried,omitempty"`                                         // until it is done
 	Poster          string   `protobuf:"bytes,46,opt,name=poster,proto3" json:"poster,omitempty"`                                           // who posted it, once somebody else has replaced its input
+	LockFor         string   `protobuf:"bytes,47,opt,name=lock_for,json=lockFor,proto3" json:"lock_for,omitempty"`                          // of a lock on a path: it ends with the lease of this item
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9443,7 +9771,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9456,7 +9784,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Lease) GetKey() string {
@@ -9781,6 +10109,13 @@ func (x *Lease) GetPoster() string {
 	return ""
 }
 
+func (x *Lease) GetLockFor() string {
+	if x != nil {
+		return x.LockFor
+	}
+	return ""
+}
+
 // Ended tells a loop that one of its leases ended without its doing (SPEC LS-20).
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9791,13 +10126,14 @@ type Ended struct {
 	WallMs        int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	ToldSeq       uint64                 `protobuf:"varint,6,opt,name=told_seq,json=toldSeq,proto3" json:"told_seq,omitempty"` // the first seq whose answer carried it; 0: none yet
 	ToldKey       string                 `protobuf:"bytes,7,opt,name=told_key,json=toldKey,proto3" json:"told_key,omitempty"`  // the first idempotency key whose answer carried it (feature level 2)
+	Rev           uint64                 `protobuf:"varint,8,opt,name=rev,proto3" json:"rev,omitempty"`                        // of the commit that ended it (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9809,7 +10145,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9822,7 +10158,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Ended) GetKey() string {
@@ -9874,6 +10210,13 @@ func (x *Ended) GetToldKey() string {
 	return ""
 }
 
+func (x *Ended) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
 type Loop struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -9901,7 +10244,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9913,7 +10256,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9926,7 +10269,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Loop) GetId() string {
@@ -10066,7 +10409,7 @@ func (x *Loop) GetUntold() []*Ended {
 type Wait struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Number         uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // those that wait are served in its order
-	Claim          *Claim                 `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`    // what is waited for: one of the three
+	Claim          *Claim                 `protobuf:"bytes,2,opt,name=claim,proto3" json:"claim,omitempty"`    // what is waited for: claim, next, files or lock
 	Next           *ClaimNext             `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
 	Principal      string                 `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"` // who waits: actor, loop and identity of the claim
 	ActingFor      string                 `protobuf:"bytes,5,opt,name=acting_for,json=actingFor,proto3" json:"acting_for,omitempty"`
@@ -10079,13 +10422,14 @@ type Wait struct {
 	WallMs         int64                  `protobuf:"varint,12,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	Files          *FileWait              `protobuf:"bytes,13,opt,name=files,proto3" json:"files,omitempty"`
 	Credential     string                 `protobuf:"bytes,14,opt,name=credential,proto3" json:"credential,omitempty"` // of the actor: its end holds for the grant too
+	Lock           *LockPaths             `protobuf:"bytes,15,opt,name=lock,proto3" json:"lock,omitempty"`             // feature level 3
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10097,7 +10441,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10110,7 +10454,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -10211,6 +10555,13 @@ func (x *Wait) GetCredential() string {
 	return ""
 }
 
+func (x *Wait) GetLock() *LockPaths {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
+}
+
 // Kept is the compact memory of a result: at most 512 bytes, never a value (SPEC F-7).
 type Kept struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10237,7 +10588,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10249,7 +10600,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10262,7 +10613,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Kept) GetId() string {
@@ -10419,7 +10770,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10431,7 +10782,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10444,7 +10795,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -10646,7 +10997,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10658,7 +11009,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10671,7 +11022,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Node) GetId() string {
@@ -10750,7 +11101,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10762,7 +11113,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10775,7 +11126,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -10835,7 +11186,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10847,7 +11198,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10860,7 +11211,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -10980,7 +11331,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10992,7 +11343,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11005,7 +11356,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -11145,7 +11496,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11157,7 +11508,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11170,7 +11521,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Usage) GetPattern() string {
@@ -11240,7 +11591,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11252,7 +11603,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11265,7 +11616,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -11295,7 +11646,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11307,7 +11658,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11320,7 +11671,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -11370,7 +11721,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11382,7 +11733,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11395,7 +11746,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -11534,6 +11885,7 @@ type Result struct {
 	TimeLimitInMs  int64                  `protobuf:"varint,97,opt,name=time_limit_in_ms,json=timeLimitInMs,proto3" json:"time_limit_in_ms,omitempty"` // claim: the time until the attempt fails; 0: it has no limit
 	Rule           string                 `protobuf:"bytes,98,opt,name=rule,proto3" json:"rule,omitempty"`                                             // the pattern of the rule that keeps a claim back
 	Open           bool                   `protobuf:"varint,99,opt,name=open,proto3" json:"open,omitempty"`                                            // claim_next found nothing, and a rule says that more items are coming
+	Locks          []*PathLock            `protobuf:"bytes,100,rep,name=locks,proto3" json:"locks,omitempty"`                                          // lock_paths; unlock_paths: the first few locks of others that it left
 	ForgetLane     bool                   `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"`             // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File           *FileAnswer            `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -11542,7 +11894,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11554,7 +11906,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11567,7 +11919,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -12011,6 +12363,13 @@ func (x *Result) GetOpen() bool {
 	return false
 }
 
+func (x *Result) GetLocks() []*PathLock {
+	if x != nil {
+		return x.Locks
+	}
+	return nil
+}
+
 func (x *Result) GetForgetLane() bool {
 	if x != nil {
 		return x.ForgetLane
@@ -12048,7 +12407,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12060,7 +12419,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12073,7 +12432,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -12186,7 +12545,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12198,7 +12557,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12211,7 +12570,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Need) GetKey() string {
@@ -12246,7 +12605,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12258,7 +12617,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12271,7 +12630,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -12309,7 +12668,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12321,7 +12680,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12334,7 +12693,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -12411,7 +12770,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12423,7 +12782,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12436,7 +12795,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *BoardHead) GetName() string {
@@ -12665,7 +13024,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12677,7 +13036,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12690,7 +13049,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Execution) GetId() string {
@@ -12755,7 +13114,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12767,7 +13126,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12780,7 +13139,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -12839,7 +13198,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12851,7 +13210,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12864,7 +13223,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -13013,7 +13372,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13025,7 +13384,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13038,7 +13397,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -13080,7 +13439,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13092,7 +13451,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13105,7 +13464,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -13133,7 +13492,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13145,7 +13504,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13158,7 +13517,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -13229,7 +13588,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13241,7 +13600,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13254,7 +13613,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -13806,7 +14165,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13818,7 +14177,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13831,7 +14190,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Job) GetId() uint64 {
@@ -13875,7 +14234,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13887,7 +14246,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13900,7 +14259,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Floor) GetKey() string {
@@ -13935,7 +14294,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13947,7 +14306,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13960,7 +14319,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -13989,7 +14348,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14001,7 +14360,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14014,7 +14373,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -14072,7 +14431,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xc4'\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\x8a)\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -14177,7 +14536,11 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"retryItems\x12?\n" +
 	"\n" +
 	"edit_items\x18\xac\x01 \x01(\v2\x1d.raftboard.board.v1.EditItemsH\x00R\teditItems\x12<\n" +
-	"\tqueue_set\x18\xad\x01 \x01(\v2\x1c.raftboard.board.v1.QueueSetH\x00R\bqueueSetB\x04\n" +
+	"\tqueue_set\x18\xad\x01 \x01(\v2\x1c.raftboard.board.v1.QueueSetH\x00R\bqueueSet\x12?\n" +
+	"\n" +
+	"lock_paths\x18\xb4\x01 \x01(\v2\x1d.raftboard.board.v1.LockPathsH\x00R\tlockPaths\x12E\n" +
+	"\funlock_paths\x18\xb5\x01 \x01(\v2\x1f.raftboard.board.v1.UnlockPathsH\x00R\vunlockPaths\x12<\n" +
+	"\tmark_read\x18\xb6\x01 \x01(\v2\x1c.raftboard.board.v1.MarkReadH\x00R\bmarkReadB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -14538,13 +14901,43 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	" \x03(\v2\x1a.raftboard.board.v1.GrantsR\x06grants\"1\n" +
 	"\x06Grants\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"d\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"v\n" +
 	"\aRetried\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x1d\n" +
 	"\n" +
 	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
-	"\x06worker\x18\x04 \x01(\tR\x06worker\"D\n" +
+	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x10\n" +
+	"\x03rev\x18\x05 \x01(\x04R\x03rev\"\xab\x01\n" +
+	"\tLockPaths\x12\x14\n" +
+	"\x05paths\x18\x01 \x03(\tR\x05paths\x12$\n" +
+	"\vduration_ms\x18\x02 \x01(\x03H\x00R\n" +
+	"durationMs\x88\x01\x01\x12\x17\n" +
+	"\await_ms\x18\x03 \x01(\x03R\x06waitMs\x129\n" +
+	"\tfor_claim\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\bforClaimB\x0e\n" +
+	"\f_duration_ms\"Y\n" +
+	"\vUnlockPaths\x12\x14\n" +
+	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\"\xb1\x02\n" +
+	"\bPathLock\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x16\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holder\x12\x12\n" +
+	"\x04loop\x18\x03 \x01(\tR\x04loop\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x04 \x01(\x04R\n" +
+	"generation\x12\x12\n" +
+	"\x04item\x18\x05 \x01(\tR\x04item\x12\"\n" +
+	"\rsince_wall_ms\x18\x06 \x01(\x03R\vsinceWallMs\x12\"\n" +
+	"\rexpires_in_ms\x18\a \x01(\x03R\vexpiresInMs\x12\x1f\n" +
+	"\vduration_ms\x18\b \x01(\x03R\n" +
+	"durationMs\x12\x18\n" +
+	"\awaiting\x18\t \x01(\bR\awaiting\x12\x18\n" +
+	"\arenewed\x18\n" +
+	" \x01(\bR\arenewed\x12\x14\n" +
+	"\x05ended\x18\v \x01(\bR\x05ended\"D\n" +
 	"\vPhaseDefine\x125\n" +
 	"\x06phases\x18\x01 \x03(\v2\x1d.raftboard.board.v1.PhaseSpecR\x06phases\"\xa8\x01\n" +
 	"\tPhaseSpec\x12\x0e\n" +
@@ -14785,7 +15178,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"ended_t_ms\x18\a \x01(\x03R\bendedTMs\x12\"\n" +
 	"\rended_wall_ms\x18\b \x01(\x03R\vendedWallMs\x12'\n" +
-	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xe2\v\n" +
+	"\x0fpartial_omitted\x18\t \x01(\rR\x0epartialOmitted\"\xfd\v\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -14842,8 +15235,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tneeds_pos\x18+ \x01(\x04R\bneedsPos\x12\"\n" +
 	"\rtime_limit_ms\x18, \x01(\x03R\vtimeLimitMs\x125\n" +
 	"\aretried\x18- \x01(\v2\x1b.raftboard.board.v1.RetriedR\aretried\x12\x16\n" +
-	"\x06poster\x18. \x01(\tR\x06posterB\v\n" +
-	"\t_priority\"\xce\x01\n" +
+	"\x06poster\x18. \x01(\tR\x06poster\x12\x19\n" +
+	"\block_for\x18/ \x01(\tR\alockForB\v\n" +
+	"\t_priority\"\xe0\x01\n" +
 	"\x05Ended\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -14853,7 +15247,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04t_ms\x18\x04 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x05 \x01(\x03R\x06wallMs\x12\x19\n" +
 	"\btold_seq\x18\x06 \x01(\x04R\atoldSeq\x12\x19\n" +
-	"\btold_key\x18\a \x01(\tR\atoldKey\"\xc9\x04\n" +
+	"\btold_key\x18\a \x01(\tR\atoldKey\x12\x10\n" +
+	"\x03rev\x18\b \x01(\x04R\x03rev\"\xc9\x04\n" +
 	"\x04Loop\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12\x14\n" +
@@ -14877,7 +15272,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rended_wall_ms\x18\x10 \x01(\x03R\vendedWallMs\x12\x1b\n" +
 	"\tended_why\x18\x11 \x01(\tR\bendedWhy\x12\x14\n" +
 	"\x05holds\x18\x12 \x01(\rR\x05holds\x121\n" +
-	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\"\xc5\x03\n" +
+	"\x06untold\x18\x13 \x03(\v2\x19.raftboard.board.v1.EndedR\x06untold\"\xf8\x03\n" +
 	"\x04Wait\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12/\n" +
 	"\x05claim\x18\x02 \x01(\v2\x19.raftboard.board.v1.ClaimR\x05claim\x121\n" +
@@ -14897,7 +15292,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05files\x18\r \x01(\v2\x1c.raftboard.board.v1.FileWaitR\x05files\x12\x1e\n" +
 	"\n" +
 	"credential\x18\x0e \x01(\tR\n" +
-	"credential\"\xd4\x03\n" +
+	"credential\x121\n" +
+	"\x04lock\x18\x0f \x01(\v2\x1d.raftboard.board.v1.LockPathsR\x04lock\"\xd4\x03\n" +
 	"\x04Kept\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
 	"\tbody_hash\x18\x02 \x01(\fR\bbodyHash\x125\n" +
@@ -15035,7 +15431,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xca\x11\n" +
+	" \x01(\x04R\bassigned\"\xfe\x11\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -15110,7 +15506,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\aretried\x18` \x01(\v2\x1b.raftboard.board.v1.RetriedR\aretried\x12'\n" +
 	"\x10time_limit_in_ms\x18a \x01(\x03R\rtimeLimitInMs\x12\x12\n" +
 	"\x04rule\x18b \x01(\tR\x04rule\x12\x12\n" +
-	"\x04open\x18c \x01(\bR\x04open\x12 \n" +
+	"\x04open\x18c \x01(\bR\x04open\x122\n" +
+	"\x05locks\x18d \x03(\v2\x1c.raftboard.board.v1.PathLockR\x05locks\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
@@ -15335,7 +15732,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x10LEASE_STATE_FREE\x10\x01\x12\x14\n" +
 	"\x10LEASE_STATE_HELD\x10\x02\x12\x16\n" +
 	"\x12LEASE_STATE_PARKED\x10\x03\x12\x14\n" +
-	"\x10LEASE_STATE_DONE\x10\x04*\xcf\x02\n" +
+	"\x10LEASE_STATE_DONE\x10\x04*\xe8\x02\n" +
 	"\aEndedBy\x12\x18\n" +
 	"\x14ENDED_BY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10ENDED_BY_EXPIRED\x10\x01\x12\x15\n" +
@@ -15351,7 +15748,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x12\x16\n" +
 	"\x12ENDED_BY_EXECUTION\x10\v\x12\x16\n" +
 	"\x12ENDED_BY_CANCELLED\x10\f\x12\x17\n" +
-	"\x13ENDED_BY_TIME_LIMIT\x10\r*\xd1\x01\n" +
+	"\x13ENDED_BY_TIME_LIMIT\x10\r\x12\x17\n" +
+	"\x13ENDED_BY_ITEM_ENDED\x10\x0e*\xd1\x01\n" +
 	"\n" +
 	"ItemStatus\x12\x1b\n" +
 	"\x17ITEM_STATUS_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -15366,7 +15764,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x16LOOP_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11LOOP_STATE_ACTIVE\x10\x01\x12\x17\n" +
 	"\x13LOOP_STATE_INACTIVE\x10\x02\x12\x14\n" +
-	"\x10LOOP_STATE_ENDED\x10\x03*\xc5\b\n" +
+	"\x10LOOP_STATE_ENDED\x10\x03*\xe5\b\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vKIND_APPEND\x10\x01\x12\f\n" +
@@ -15416,7 +15814,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\fKIND_ARCHIVE\x100\x12\x0f\n" +
 	"\vKIND_CANCEL\x101\x12\r\n" +
 	"\tKIND_EDIT\x102\x12\x12\n" +
-	"\x0eKIND_QUEUE_SET\x103\x12\x11\n" +
+	"\x0eKIND_QUEUE_SET\x103\x12\r\n" +
+	"\tKIND_LOCK\x104\x12\x0f\n" +
+	"\vKIND_UNLOCK\x105\x12\x11\n" +
 	"\rKIND_CONFLICT\x10@\x12\x10\n" +
 	"\fKIND_REFUSED\x10A\x12\x17\n" +
 	"\x13KIND_FENCE_REJECTED\x10B\x12\r\n" +
@@ -15544,7 +15944,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 119)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 122)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -15625,89 +16025,93 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*QueueRule)(nil),        // 76: raftboard.board.v1.QueueRule
 	(*Grants)(nil),           // 77: raftboard.board.v1.Grants
 	(*Retried)(nil),          // 78: raftboard.board.v1.Retried
-	(*PhaseDefine)(nil),      // 79: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 80: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 81: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 82: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 83: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 84: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 85: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 86: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 87: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 88: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 89: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 90: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 91: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 92: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 93: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 94: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 95: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 96: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 97: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 98: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 99: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 100: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 101: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 102: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 103: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 104: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 105: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 106: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 107: raftboard.board.v1.Kept
-	(*Event)(nil),            // 108: raftboard.board.v1.Event
-	(*Node)(nil),             // 109: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 110: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 111: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 112: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 113: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 114: raftboard.board.v1.Removed
-	(*RemovedGroup)(nil),     // 115: raftboard.board.v1.RemovedGroup
-	(*NamespaceCounts)(nil),  // 116: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 117: raftboard.board.v1.Result
-	(*Tally)(nil),            // 118: raftboard.board.v1.Tally
-	(*Need)(nil),             // 119: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 120: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 121: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 122: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 123: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 124: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 125: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 126: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 127: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 128: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 129: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 130: raftboard.board.v1.Job
-	(*Floor)(nil),            // 131: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 132: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 133: raftboard.board.v1.Wording
-	(*Post)(nil),             // 134: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 135: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 136: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 137: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 138: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 139: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 140: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 141: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 142: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 143: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 144: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 145: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 146: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 147: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 148: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 149: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 150: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 151: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 152: raftboard.board.v1.MemberEnd
-	(*FileSettings)(nil),     // 153: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 154: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 155: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 156: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 157: raftboard.board.v1.Watermark
-	(*File)(nil),             // 158: raftboard.board.v1.File
-	(*FileChange)(nil),       // 159: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 160: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 161: raftboard.board.v1.Member
+	(*LockPaths)(nil),        // 79: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 80: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 81: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 82: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 83: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 84: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 85: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 86: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 87: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 88: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 89: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 90: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 91: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 92: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 93: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 94: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 95: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 96: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 97: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 98: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 99: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 100: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 101: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 102: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 103: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 104: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 105: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 106: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 107: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 108: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 109: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 110: raftboard.board.v1.Kept
+	(*Event)(nil),            // 111: raftboard.board.v1.Event
+	(*Node)(nil),             // 112: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 113: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 114: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 115: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 116: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 117: raftboard.board.v1.Removed
+	(*RemovedGroup)(nil),     // 118: raftboard.board.v1.RemovedGroup
+	(*NamespaceCounts)(nil),  // 119: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 120: raftboard.board.v1.Result
+	(*Tally)(nil),            // 121: raftboard.board.v1.Tally
+	(*Need)(nil),             // 122: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 123: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 124: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 125: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 126: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 127: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 128: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 129: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 130: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 131: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 132: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 133: raftboard.board.v1.Job
+	(*Floor)(nil),            // 134: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 135: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 136: raftboard.board.v1.Wording
+	(*Post)(nil),             // 137: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 138: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 139: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 140: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 141: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 142: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 143: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 144: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 145: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 146: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 147: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 148: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 149: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 150: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 151: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 152: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 153: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 154: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 155: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 156: raftboard.board.v1.MarkRead
+	(*FileSettings)(nil),     // 157: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 158: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 159: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 160: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 161: raftboard.board.v1.Watermark
+	(*File)(nil),             // 162: raftboard.board.v1.File
+	(*FileChange)(nil),       // 163: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 164: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 165: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -15756,186 +16160,192 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	57,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	65,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	68,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	79,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	83,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	84,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	85,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	86,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	87,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	88,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	89,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	90,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	134, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	135, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	136, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	137, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	138, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	139, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	140, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	141, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	142, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	143, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	144, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	145, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	146, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	147, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	148, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	149, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	150, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	151, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	152, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	82,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	86,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	87,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	88,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	89,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	90,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	91,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	92,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	93,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	137, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	138, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	139, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	140, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	141, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	142, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	143, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	144, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	145, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	146, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	147, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	148, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	149, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	150, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	151, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	152, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	153, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	154, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	155, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	70,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	71,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	72,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	74,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	109, // 78: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	16,  // 79: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	95,  // 80: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	95,  // 81: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	40,  // 82: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	41,  // 83: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 84: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 85: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 86: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 87: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 88: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	41,  // 89: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 90: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	45,  // 91: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	46,  // 92: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	55,  // 93: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 94: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	60,  // 95: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 96: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	86,  // 97: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	134, // 98: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	142, // 99: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	143, // 100: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	144, // 101: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	145, // 102: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	146, // 103: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	147, // 104: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	47,  // 105: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	49,  // 106: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	53,  // 107: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	56,  // 108: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	66,  // 109: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	67,  // 110: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	41,  // 111: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	4,   // 112: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 113: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	69,  // 114: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	69,  // 115: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	69,  // 116: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 117: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	73,  // 118: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	75,  // 119: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	75,  // 120: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	77,  // 121: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	80,  // 122: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	81,  // 123: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	82,  // 124: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 125: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	82,  // 126: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 127: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 128: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	81,  // 129: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	82,  // 130: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 131: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	94,  // 132: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	153, // 133: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 134: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 135: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 136: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	97,  // 137: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 138: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 139: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 140: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	102, // 141: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	78,  // 142: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	5,   // 143: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 144: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	104, // 145: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 146: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 147: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	150, // 148: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	10,  // 149: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 150: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 151: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 152: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 153: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 154: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	110, // 155: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	109, // 156: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 157: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	67,  // 158: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	115, // 159: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	10,  // 160: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 161: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	133, // 162: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	102, // 163: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	116, // 164: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	104, // 165: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	120, // 166: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	117, // 167: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 168: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	118, // 169: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	119, // 170: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	104, // 171: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 172: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	78,  // 173: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	154, // 174: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 175: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 176: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	111, // 177: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	95,  // 178: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 179: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	155, // 180: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	91,  // 181: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	92,  // 182: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 183: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 184: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	128, // 185: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	122, // 186: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	96,  // 187: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	103, // 188: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	105, // 189: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	107, // 190: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	108, // 191: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	127, // 192: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	132, // 193: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	126, // 194: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	97,  // 195: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	98,  // 196: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	100, // 197: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	113, // 198: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	131, // 199: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 200: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	91,  // 201: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	92,  // 202: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	93,  // 203: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	125, // 204: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	124, // 205: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	91,  // 206: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	123, // 207: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	106, // 208: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	156, // 209: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	157, // 210: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	158, // 211: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	159, // 212: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	160, // 213: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	161, // 214: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	130, // 215: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	96,  // 216: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	114, // 217: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	76,  // 218: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	19,  // 219: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	111, // 220: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	221, // [221:221] is the sub-list for method output_type
-	221, // [221:221] is the sub-list for method input_type
-	221, // [221:221] is the sub-list for extension type_name
-	221, // [221:221] is the sub-list for extension extendee
-	0,   // [0:221] is the sub-list for field type_name
+	79,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	80,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	156, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	112, // 81: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	16,  // 82: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	98,  // 83: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	98,  // 84: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	40,  // 85: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	41,  // 86: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 87: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 88: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 89: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 90: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 91: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	41,  // 92: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 93: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	45,  // 94: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	46,  // 95: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 96: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 97: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	60,  // 98: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 99: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	89,  // 100: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	137, // 101: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	145, // 102: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	146, // 103: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	147, // 104: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	148, // 105: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	149, // 106: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	150, // 107: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	47,  // 108: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	49,  // 109: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	53,  // 110: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	56,  // 111: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	66,  // 112: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	67,  // 113: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	41,  // 114: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	4,   // 115: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 116: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	69,  // 117: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	69,  // 118: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	69,  // 119: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 120: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	73,  // 121: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	75,  // 122: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	75,  // 123: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	77,  // 124: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	41,  // 125: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	83,  // 126: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	84,  // 127: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	85,  // 128: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 129: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	85,  // 130: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 131: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 132: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	84,  // 133: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	85,  // 134: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 135: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	97,  // 136: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	157, // 137: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 138: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 139: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	102, // 140: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	100, // 141: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 142: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 143: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 144: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	105, // 145: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	78,  // 146: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	5,   // 147: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 148: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	107, // 149: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 150: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 151: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	153, // 152: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	79,  // 153: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	10,  // 154: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 155: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 156: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 157: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 158: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 159: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	113, // 160: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	112, // 161: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 162: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	67,  // 163: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	118, // 164: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	10,  // 165: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 166: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	136, // 167: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	105, // 168: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	119, // 169: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	107, // 170: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	123, // 171: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	120, // 172: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 173: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	121, // 174: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	122, // 175: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	107, // 176: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 177: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	78,  // 178: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	81,  // 179: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	158, // 180: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 181: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 182: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	114, // 183: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	98,  // 184: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	115, // 185: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	159, // 186: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	94,  // 187: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	95,  // 188: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 189: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 190: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	131, // 191: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	125, // 192: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	99,  // 193: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	106, // 194: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	108, // 195: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	110, // 196: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	111, // 197: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	130, // 198: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	135, // 199: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	129, // 200: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	100, // 201: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	101, // 202: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	103, // 203: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	116, // 204: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	134, // 205: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 206: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	94,  // 207: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	95,  // 208: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	96,  // 209: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	128, // 210: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	127, // 211: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	94,  // 212: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	126, // 213: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	109, // 214: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	160, // 215: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	161, // 216: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	162, // 217: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	163, // 218: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	164, // 219: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	165, // 220: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	133, // 221: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	99,  // 222: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	117, // 223: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	76,  // 224: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	19,  // 225: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	114, // 226: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	227, // [227:227] is the sub-list for method output_type
+	227, // [227:227] is the sub-list for method input_type
+	227, // [227:227] is the sub-list for extension type_name
+	227, // [227:227] is the sub-list for extension extendee
+	0,   // [0:227] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -16018,6 +16428,9 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_RetryItems)(nil),
 		(*Command_EditItems)(nil),
 		(*Command_QueueSet)(nil),
+		(*Command_LockPaths)(nil),
+		(*Command_UnlockPaths)(nil),
+		(*Command_MarkRead)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -16053,14 +16466,15 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[57].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[68].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[69].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[71].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[72].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[102].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[114].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[75].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[91].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[105].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[117].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -16102,7 +16516,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   119,
+			NumMessages:   122,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -503,13 +503,16 @@ type Post struct {
 	//
 	//	*Post_Parent
 	//	*Post_NoParent
-	Under         isPost_Under `protobuf_oneof:"under"`
-	Content       string       `protobuf:"bytes,4,opt,name=content,proto3" json:"content,omitempty"` // at most 64 KiB; blank only of an event with parts
-	Kind          MessageKind  `protobuf:"varint,5,opt,name=kind,proto3,enum=raftboard.board.v1.MessageKind" json:"kind,omitempty"`
-	Sidecar       *Sidecar     `protobuf:"bytes,6,opt,name=sidecar,proto3" json:"sidecar,omitempty"`
-	Cites         []string     `protobuf:"bytes,7,rep,name=cites,proto3" json:"cites,omitempty"`    // refs, as of any record
-	Label         string       `protobuf:"bytes,8,opt,name=label,proto3" json:"label,omitempty"`    // the author's display name
-	Person        bool         `protobuf:"varint,9,opt,name=person,proto3" json:"person,omitempty"` // somebody who is no agent wrote it
+	Under   isPost_Under `protobuf_oneof:"under"`
+	Content string       `protobuf:"bytes,4,opt,name=content,proto3" json:"content,omitempty"` // at most 64 KiB; blank only of an event with parts
+	Kind    MessageKind  `protobuf:"varint,5,opt,name=kind,proto3,enum=raftboard.board.v1.MessageKind" json:"kind,omitempty"`
+	Sidecar *Sidecar     `protobuf:"bytes,6,opt,name=sidecar,proto3" json:"sidecar,omitempty"`
+	Cites   []string     `protobuf:"bytes,7,rep,name=cites,proto3" json:"cites,omitempty"`    // refs, as of any record
+	Label   string       `protobuf:"bytes,8,opt,name=label,proto3" json:"label,omitempty"`    // the author's display name
+	Person  bool         `protobuf:"varint,9,opt,name=person,proto3" json:"person,omitempty"` // somebody who is no agent wrote it
+	// Feature level 3.
+	To            []string `protobuf:"bytes,10,rep,name=to,proto3" json:"to,omitempty"`                                               // at most 50 names; the board puts a mention of each before the content
+	OnParentsDesk bool     `protobuf:"varint,11,opt,name=on_parents_desk,json=onParentsDesk,proto3" json:"on_parents_desk,omitempty"` // instead of desk
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -618,6 +621,20 @@ func (x *Post) GetPerson() bool {
 	return false
 }
 
+func (x *Post) GetTo() []string {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *Post) GetOnParentsDesk() bool {
+	if x != nil {
+		return x.OnParentsDesk
+	}
+	return false
+}
+
 type isPost_Under interface {
 	isPost_Under()
 }
@@ -633,6 +650,59 @@ type Post_NoParent struct {
 func (*Post_Parent) isPost_Under() {}
 
 func (*Post_NoParent) isPost_Under() {}
+
+// MarkRead moves the caller's read positions forward, never back (feature level 3).
+type MarkRead struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	ThroughMessage uint64                 `protobuf:"varint,1,opt,name=through_message,json=throughMessage,proto3" json:"through_message,omitempty"` // of the inbox
+	ThroughRev     uint64                 `protobuf:"varint,2,opt,name=through_rev,json=throughRev,proto3" json:"through_rev,omitempty"`             // of the news
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *MarkRead) Reset() {
+	*x = MarkRead{}
+	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MarkRead) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MarkRead) ProtoMessage() {}
+
+func (x *MarkRead) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
+func (*MarkRead) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MarkRead) GetThroughMessage() uint64 {
+	if x != nil {
+		return x.ThroughMessage
+	}
+	return 0
+}
+
+func (x *MarkRead) GetThroughRev() uint64 {
+	if x != nil {
+		return x.ThroughRev
+	}
+	return 0
+}
 
 // Message is never changed.
 type Message struct {
@@ -658,7 +728,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -670,7 +740,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[5]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -683,7 +753,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Message) GetSequence() uint64 {
@@ -804,7 +874,7 @@ type Posted struct {
 
 func (x *Posted) Reset() {
 	*x = Posted{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +886,7 @@ func (x *Posted) String() string {
 func (*Posted) ProtoMessage() {}
 
 func (x *Posted) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[6]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +899,7 @@ func (x *Posted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Posted.ProtoReflect.Descriptor instead.
 func (*Posted) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Posted) GetMessage() *Message {
@@ -872,7 +942,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -884,7 +954,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[7]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -897,7 +967,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Archived) GetDigest() uint64 {
@@ -935,7 +1005,7 @@ type ArchiveMessages struct {
 
 func (x *ArchiveMessages) Reset() {
 	*x = ArchiveMessages{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -947,7 +1017,7 @@ func (x *ArchiveMessages) String() string {
 func (*ArchiveMessages) ProtoMessage() {}
 
 func (x *ArchiveMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[8]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -960,7 +1030,7 @@ func (x *ArchiveMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveMessages.ProtoReflect.Descriptor instead.
 func (*ArchiveMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ArchiveMessages) GetDigest() uint64 {
@@ -1007,7 +1077,7 @@ type PostDigest struct {
 
 func (x *PostDigest) Reset() {
 	*x = PostDigest{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1019,7 +1089,7 @@ func (x *PostDigest) String() string {
 func (*PostDigest) ProtoMessage() {}
 
 func (x *PostDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[9]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1032,7 +1102,7 @@ func (x *PostDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostDigest.ProtoReflect.Descriptor instead.
 func (*PostDigest) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PostDigest) GetDesk() string {
@@ -1104,7 +1174,7 @@ type Digest struct {
 
 func (x *Digest) Reset() {
 	*x = Digest{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1116,7 +1186,7 @@ func (x *Digest) String() string {
 func (*Digest) ProtoMessage() {}
 
 func (x *Digest) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[10]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1129,7 +1199,7 @@ func (x *Digest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digest.ProtoReflect.Descriptor instead.
 func (*Digest) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Digest) GetThread() uint64 {
@@ -1220,7 +1290,7 @@ type CommitDelta struct {
 
 func (x *CommitDelta) Reset() {
 	*x = CommitDelta{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1232,7 +1302,7 @@ func (x *CommitDelta) String() string {
 func (*CommitDelta) ProtoMessage() {}
 
 func (x *CommitDelta) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[11]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1245,7 +1315,7 @@ func (x *CommitDelta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitDelta.ProtoReflect.Descriptor instead.
 func (*CommitDelta) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CommitDelta) GetToken() string {
@@ -1267,7 +1337,7 @@ type NotePresent struct {
 
 func (x *NotePresent) Reset() {
 	*x = NotePresent{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1349,7 @@ func (x *NotePresent) String() string {
 func (*NotePresent) ProtoMessage() {}
 
 func (x *NotePresent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[12]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1362,7 @@ func (x *NotePresent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotePresent.ProtoReflect.Descriptor instead.
 func (*NotePresent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NotePresent) GetDesk() string {
@@ -1327,7 +1397,7 @@ type DropConversation struct {
 
 func (x *DropConversation) Reset() {
 	*x = DropConversation{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1339,7 +1409,7 @@ func (x *DropConversation) String() string {
 func (*DropConversation) ProtoMessage() {}
 
 func (x *DropConversation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[13]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1352,7 +1422,7 @@ func (x *DropConversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropConversation.ProtoReflect.Descriptor instead.
 func (*DropConversation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DropConversation) GetDesk() string {
@@ -1379,7 +1449,7 @@ type ImportWatermarks struct {
 
 func (x *ImportWatermarks) Reset() {
 	*x = ImportWatermarks{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1391,7 +1461,7 @@ func (x *ImportWatermarks) String() string {
 func (*ImportWatermarks) ProtoMessage() {}
 
 func (x *ImportWatermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[14]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1404,7 +1474,7 @@ func (x *ImportWatermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportWatermarks.ProtoReflect.Descriptor instead.
 func (*ImportWatermarks) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImportWatermarks) GetWatermarks() []*Watermark {
@@ -1429,7 +1499,7 @@ type Watermark struct {
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1511,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_transcript_proto_msgTypes[15]
+	mi := &file_fsm_pb_transcript_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1524,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_transcript_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Watermark) GetPrincipal() string {
@@ -1525,7 +1595,7 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\x06traces\x18\x01 \x03(\v2\x19.raftboard.board.v1.TraceR\x06traces\x127\n" +
 	"\bmentions\x18\x02 \x03(\v2\x1b.raftboard.board.v1.MentionR\bmentions\x12\x14\n" +
 	"\x05parts\x18\x03 \x03(\fR\x05parts\x12\x1c\n" +
-	"\tdiscarded\x18\x04 \x01(\bR\tdiscarded\"\xa6\x02\n" +
+	"\tdiscarded\x18\x04 \x01(\bR\tdiscarded\"\xde\x02\n" +
 	"\x04Post\x12\x12\n" +
 	"\x04desk\x18\x01 \x01(\tR\x04desk\x12\x18\n" +
 	"\x06parent\x18\x02 \x01(\x04H\x00R\x06parent\x12\x1d\n" +
@@ -1535,8 +1605,15 @@ const file_fsm_pb_transcript_proto_rawDesc = "" +
 	"\asidecar\x18\x06 \x01(\v2\x1b.raftboard.board.v1.SidecarR\asidecar\x12\x14\n" +
 	"\x05cites\x18\a \x03(\tR\x05cites\x12\x14\n" +
 	"\x05label\x18\b \x01(\tR\x05label\x12\x16\n" +
-	"\x06person\x18\t \x01(\bR\x06personB\a\n" +
-	"\x05under\"\xab\x03\n" +
+	"\x06person\x18\t \x01(\bR\x06person\x12\x0e\n" +
+	"\x02to\x18\n" +
+	" \x03(\tR\x02to\x12&\n" +
+	"\x0fon_parents_desk\x18\v \x01(\bR\ronParentsDeskB\a\n" +
+	"\x05under\"T\n" +
+	"\bMarkRead\x12'\n" +
+	"\x0fthrough_message\x18\x01 \x01(\x04R\x0ethroughMessage\x12\x1f\n" +
+	"\vthrough_rev\x18\x02 \x01(\x04R\n" +
+	"throughRev\"\xab\x03\n" +
 	"\aMessage\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x16\n" +
 	"\x06parent\x18\x02 \x01(\x04R\x06parent\x122\n" +
@@ -1656,7 +1733,7 @@ func file_fsm_pb_transcript_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_transcript_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_fsm_pb_transcript_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_fsm_pb_transcript_proto_goTypes = []any{
 	(MessageKind)(0),         // 0: raftboard.board.v1.MessageKind
 	(AuthorKind)(0),          // 1: raftboard.board.v1.AuthorKind
@@ -1666,17 +1743,18 @@ var file_fsm_pb_transcript_proto_goTypes = []any{
 	(*Mention)(nil),          // 5: raftboard.board.v1.Mention
 	(*Sidecar)(nil),          // 6: raftboard.board.v1.Sidecar
 	(*Post)(nil),             // 7: raftboard.board.v1.Post
-	(*Message)(nil),          // 8: raftboard.board.v1.Message
-	(*Posted)(nil),           // 9: raftboard.board.v1.Posted
-	(*Archived)(nil),         // 10: raftboard.board.v1.Archived
-	(*ArchiveMessages)(nil),  // 11: raftboard.board.v1.ArchiveMessages
-	(*PostDigest)(nil),       // 12: raftboard.board.v1.PostDigest
-	(*Digest)(nil),           // 13: raftboard.board.v1.Digest
-	(*CommitDelta)(nil),      // 14: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 15: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 16: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 17: raftboard.board.v1.ImportWatermarks
-	(*Watermark)(nil),        // 18: raftboard.board.v1.Watermark
+	(*MarkRead)(nil),         // 8: raftboard.board.v1.MarkRead
+	(*Message)(nil),          // 9: raftboard.board.v1.Message
+	(*Posted)(nil),           // 10: raftboard.board.v1.Posted
+	(*Archived)(nil),         // 11: raftboard.board.v1.Archived
+	(*ArchiveMessages)(nil),  // 12: raftboard.board.v1.ArchiveMessages
+	(*PostDigest)(nil),       // 13: raftboard.board.v1.PostDigest
+	(*Digest)(nil),           // 14: raftboard.board.v1.Digest
+	(*CommitDelta)(nil),      // 15: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 16: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 17: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 18: raftboard.board.v1.ImportWatermarks
+	(*Watermark)(nil),        // 19: raftboard.board.v1.Watermark
 }
 var file_fsm_pb_transcript_proto_depIdxs = []int32{
 	1,  // 0: raftboard.board.v1.Author.kind:type_name -> raftboard.board.v1.AuthorKind
@@ -1687,11 +1765,11 @@ var file_fsm_pb_transcript_proto_depIdxs = []int32{
 	6,  // 5: raftboard.board.v1.Post.sidecar:type_name -> raftboard.board.v1.Sidecar
 	3,  // 6: raftboard.board.v1.Message.author:type_name -> raftboard.board.v1.Author
 	0,  // 7: raftboard.board.v1.Message.kind:type_name -> raftboard.board.v1.MessageKind
-	8,  // 8: raftboard.board.v1.Posted.message:type_name -> raftboard.board.v1.Message
+	9,  // 8: raftboard.board.v1.Posted.message:type_name -> raftboard.board.v1.Message
 	6,  // 9: raftboard.board.v1.Posted.sidecar:type_name -> raftboard.board.v1.Sidecar
-	13, // 10: raftboard.board.v1.Posted.digest:type_name -> raftboard.board.v1.Digest
-	10, // 11: raftboard.board.v1.Posted.archived:type_name -> raftboard.board.v1.Archived
-	18, // 12: raftboard.board.v1.ImportWatermarks.watermarks:type_name -> raftboard.board.v1.Watermark
+	14, // 10: raftboard.board.v1.Posted.digest:type_name -> raftboard.board.v1.Digest
+	11, // 11: raftboard.board.v1.Posted.archived:type_name -> raftboard.board.v1.Archived
+	19, // 12: raftboard.board.v1.ImportWatermarks.watermarks:type_name -> raftboard.board.v1.Watermark
 	13, // [13:13] is the sub-list for method output_type
 	13, // [13:13] is the sub-list for method input_type
 	13, // [13:13] is the sub-list for extension type_name
@@ -1714,7 +1792,7 @@ func file_fsm_pb_transcript_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_transcript_proto_rawDesc), len(file_fsm_pb_transcript_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -358,6 +358,10 @@ type ReadRequest struct {
 	//	*ReadRequest_Workers
 	//	*ReadRequest_Activity
 	//	*ReadRequest_Forecast
+	//	*ReadRequest_Inbox
+	//	*ReadRequest_News
+	//	*ReadRequest_Locks
+	//	*ReadRequest_Who
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -852,6 +856,42 @@ func (x *ReadRequest) GetForecast() *ForecastQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetInbox() *InboxQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Inbox); ok {
+			return x.Inbox
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetNews() *NewsQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_News); ok {
+			return x.News
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetLocks() *LocksQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Locks); ok {
+			return x.Locks
+		}
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetWho() *WhoQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Who); ok {
+			return x.Who
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1032,6 +1072,22 @@ type ReadRequest_Forecast struct {
 	Forecast *ForecastQuery `protobuf:"bytes,114,opt,name=forecast,proto3,oneof"`
 }
 
+type ReadRequest_Inbox struct {
+	Inbox *InboxQuery `protobuf:"bytes,120,opt,name=inbox,proto3,oneof"`
+}
+
+type ReadRequest_News struct {
+	News *NewsQuery `protobuf:"bytes,121,opt,name=news,proto3,oneof"`
+}
+
+type ReadRequest_Locks struct {
+	Locks *LocksQuery `protobuf:"bytes,122,opt,name=locks,proto3,oneof"`
+}
+
+type ReadRequest_Who struct {
+	Who *WhoQuery `protobuf:"bytes,123,opt,name=who,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1119,6 +1175,14 @@ func (*ReadRequest_Workers) isReadRequest_Query() {}
 func (*ReadRequest_Activity) isReadRequest_Query() {}
 
 func (*ReadRequest_Forecast) isReadRequest_Query() {}
+
+func (*ReadRequest_Inbox) isReadRequest_Query() {}
+
+func (*ReadRequest_News) isReadRequest_Query() {}
+
+func (*ReadRequest_Locks) isReadRequest_Query() {}
+
+func (*ReadRequest_Who) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4581,6 +4645,10 @@ type ReadResponse struct {
 	//	*ReadResponse_Workers
 	//	*ReadResponse_Activity
 	//	*ReadResponse_Forecast
+	//	*ReadResponse_Inbox
+	//	*ReadResponse_News
+	//	*ReadResponse_Locks
+	//	*ReadResponse_Who
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5075,6 +5143,42 @@ func (x *ReadResponse) GetForecast() *ForecastAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetInbox() *InboxAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Inbox); ok {
+			return x.Inbox
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetNews() *NewsAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_News); ok {
+			return x.News
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetLocks() *LocksAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Locks); ok {
+			return x.Locks
+		}
+	}
+	return nil
+}
+
+func (x *ReadResponse) GetWho() *WhoAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Who); ok {
+			return x.Who
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5255,6 +5359,22 @@ type ReadResponse_Forecast struct {
 	Forecast *ForecastAnswer `protobuf:"bytes,114,opt,name=forecast,proto3,oneof"`
 }
 
+type ReadResponse_Inbox struct {
+	Inbox *InboxAnswer `protobuf:"bytes,120,opt,name=inbox,proto3,oneof"`
+}
+
+type ReadResponse_News struct {
+	News *NewsAnswer `protobuf:"bytes,121,opt,name=news,proto3,oneof"`
+}
+
+type ReadResponse_Locks struct {
+	Locks *LocksAnswer `protobuf:"bytes,122,opt,name=locks,proto3,oneof"`
+}
+
+type ReadResponse_Who struct {
+	Who *WhoAnswer `protobuf:"bytes,123,opt,name=who,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -5342,6 +5462,14 @@ func (*ReadResponse_Workers) isReadResponse_Answer() {}
 func (*ReadResponse_Activity) isReadResponse_Answer() {}
 
 func (*ReadResponse_Forecast) isReadResponse_Answer() {}
+
+func (*ReadResponse_Inbox) isReadResponse_Answer() {}
+
+func (*ReadResponse_News) isReadResponse_Answer() {}
+
+func (*ReadResponse_Locks) isReadResponse_Answer() {}
+
+func (*ReadResponse_Who) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12100,7 +12228,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -12111,7 +12239,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rApplyResponse\x122\n" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
-	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\xd1\x14\n" +
+	"\anode_id\x18\x03 \x01(\tR\x06nodeId\"\x90\x16\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -12170,7 +12298,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05graph\x18o \x01(\v2\x18.raftboard.v1.GraphQueryH\x00R\x05graph\x126\n" +
 	"\aworkers\x18p \x01(\v2\x1a.raftboard.v1.WorkersQueryH\x00R\aworkers\x129\n" +
 	"\bactivity\x18q \x01(\v2\x1b.raftboard.v1.ActivityQueryH\x00R\bactivity\x129\n" +
-	"\bforecast\x18r \x01(\v2\x1b.raftboard.v1.ForecastQueryH\x00R\bforecastB\a\n" +
+	"\bforecast\x18r \x01(\v2\x1b.raftboard.v1.ForecastQueryH\x00R\bforecast\x120\n" +
+	"\x05inbox\x18x \x01(\v2\x18.raftboard.v1.InboxQueryH\x00R\x05inbox\x12-\n" +
+	"\x04news\x18y \x01(\v2\x17.raftboard.v1.NewsQueryH\x00R\x04news\x120\n" +
+	"\x05locks\x18z \x01(\v2\x18.raftboard.v1.LocksQueryH\x00R\x05locks\x12*\n" +
+	"\x03who\x18{ \x01(\v2\x16.raftboard.v1.WhoQueryH\x00R\x03whoB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -12437,7 +12569,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x94\x15\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xd7\x16\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -12495,7 +12627,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05graph\x18o \x01(\v2\x19.raftboard.v1.GraphAnswerH\x00R\x05graph\x127\n" +
 	"\aworkers\x18p \x01(\v2\x1b.raftboard.v1.WorkersAnswerH\x00R\aworkers\x12:\n" +
 	"\bactivity\x18q \x01(\v2\x1c.raftboard.v1.ActivityAnswerH\x00R\bactivity\x12:\n" +
-	"\bforecast\x18r \x01(\v2\x1c.raftboard.v1.ForecastAnswerH\x00R\bforecastB\b\n" +
+	"\bforecast\x18r \x01(\v2\x1c.raftboard.v1.ForecastAnswerH\x00R\bforecast\x121\n" +
+	"\x05inbox\x18x \x01(\v2\x19.raftboard.v1.InboxAnswerH\x00R\x05inbox\x12.\n" +
+	"\x04news\x18y \x01(\v2\x18.raftboard.v1.NewsAnswerH\x00R\x04news\x121\n" +
+	"\x05locks\x18z \x01(\v2\x19.raftboard.v1.LocksAnswerH\x00R\x05locks\x12+\n" +
+	"\x03who\x18{ \x01(\v2\x17.raftboard.v1.WhoAnswerH\x00R\x03whoB\b\n" +
 	"\x06answer\"\xdf\x01\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -13283,46 +13419,54 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*PlanQuery)(nil),          // 161: raftboard.v1.PlanQuery
 	(*ArchiveQuery)(nil),       // 162: raftboard.v1.ArchiveQuery
 	(*MembersQuery)(nil),       // 163: raftboard.v1.MembersQuery
-	(pb.LeaseState)(0),         // 164: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 165: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 166: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 167: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 168: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),         // 169: raftboard.board.v1.ItemStatus
-	(*pb.Execution)(nil),       // 170: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 171: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 172: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 173: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 174: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 175: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 176: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 177: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 178: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 179: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 180: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 181: raftboard.v1.MembersAnswer
-	(*pb.Entry)(nil),           // 182: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 183: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 184: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 185: raftboard.board.v1.Mark
-	(*pb.Event)(nil),           // 186: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 187: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 188: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 189: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 190: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 191: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 192: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 193: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 194: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 195: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 196: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 197: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 198: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 199: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 200: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 201: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 202: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 203: raftboard.board.v1.Actor
+	(*InboxQuery)(nil),         // 164: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),          // 165: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),         // 166: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),           // 167: raftboard.v1.WhoQuery
+	(pb.LeaseState)(0),         // 168: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 169: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 170: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 171: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 172: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),         // 173: raftboard.board.v1.ItemStatus
+	(*pb.Execution)(nil),       // 174: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 175: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 176: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 177: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 178: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 179: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 180: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 181: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 182: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 183: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 184: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 185: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),        // 186: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),         // 187: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),        // 188: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),          // 189: raftboard.v1.WhoAnswer
+	(*pb.Entry)(nil),           // 190: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 191: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 192: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 193: raftboard.board.v1.Mark
+	(*pb.Event)(nil),           // 194: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 195: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 196: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 197: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 198: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 199: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 200: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 201: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 202: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 203: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 204: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 205: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 206: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 207: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 208: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 209: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 210: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 211: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	151, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -13373,238 +13517,246 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	22,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	23,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	24,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	164, // 48: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	165, // 49: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	15,  // 50: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	166, // 51: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	167, // 52: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	168, // 53: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	26,  // 54: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	65,  // 55: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	27,  // 56: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	27,  // 57: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	27,  // 58: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	27,  // 59: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	29,  // 60: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	31,  // 61: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	32,  // 62: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	169, // 63: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	167, // 64: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	34,  // 65: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	27,  // 66: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	36,  // 67: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	38,  // 68: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	170, // 69: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	152, // 70: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	2,   // 71: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	168, // 72: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	59,  // 73: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	60,  // 74: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	62,  // 75: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	63,  // 76: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	64,  // 77: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	70,  // 78: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	71,  // 79: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	72,  // 80: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	78,  // 81: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	93,  // 82: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	80,  // 83: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	82,  // 84: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	81,  // 85: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	89,  // 86: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	90,  // 87: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	77,  // 88: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	66,  // 89: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	67,  // 90: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	25,  // 91: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	84,  // 92: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	87,  // 93: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	85,  // 94: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	86,  // 95: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	88,  // 96: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	56,  // 97: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	171, // 98: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	172, // 99: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	173, // 100: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	174, // 101: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	175, // 102: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	176, // 103: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	177, // 104: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	178, // 105: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	179, // 106: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	180, // 107: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	40,  // 108: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	181, // 109: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	14,  // 110: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	17,  // 111: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	28,  // 112: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	30,  // 113: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	33,  // 114: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	35,  // 115: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	37,  // 116: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	182, // 117: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	183, // 118: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	184, // 119: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	185, // 120: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	182, // 121: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	185, // 122: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	61,  // 123: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	182, // 124: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	183, // 125: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	185, // 126: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	65,  // 127: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	183, // 128: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	169, // 129: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	167, // 130: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	183, // 131: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	15,  // 132: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	69,  // 133: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	68,  // 134: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	169, // 135: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	186, // 136: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	187, // 137: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	167, // 138: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	188, // 139: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	73,  // 140: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	189, // 141: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	167, // 142: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	186, // 143: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	190, // 144: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	75,  // 145: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	74,  // 146: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	191, // 147: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	184, // 148: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	192, // 149: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 150: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	182, // 151: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	182, // 152: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	76,  // 153: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	79,  // 154: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	193, // 155: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	185, // 156: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	182, // 157: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	185, // 158: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	83,  // 159: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	92,  // 160: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	182, // 161: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	194, // 162: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	195, // 163: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	196, // 164: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	197, // 165: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	84,  // 166: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	198, // 167: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	92,  // 168: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	91,  // 169: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	191, // 170: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	199, // 171: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	200, // 172: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	183, // 173: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	3,   // 174: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	5,   // 175: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	95,  // 176: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	94,  // 177: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	4,   // 178: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	58,  // 179: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	97,  // 180: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	96,  // 181: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	2,   // 182: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	165, // 183: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	102, // 184: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	182, // 185: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	103, // 186: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	104, // 187: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	106, // 188: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	152, // 189: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	98,  // 190: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	99,  // 191: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	105, // 192: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	186, // 193: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	182, // 194: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	109, // 195: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	110, // 196: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	111, // 197: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	201, // 198: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	193, // 199: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	115, // 200: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 201: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	79,  // 202: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	114, // 203: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	115, // 204: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 205: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 206: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 207: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	202, // 208: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	203, // 209: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	202, // 210: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	134, // 211: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	202, // 212: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 213: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	202, // 214: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	134, // 215: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	202, // 216: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	202, // 217: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	134, // 218: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	202, // 219: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	151, // 220: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	141, // 221: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	152, // 222: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 223: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	142, // 224: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	152, // 225: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 226: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 227: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 228: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 229: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 230: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 231: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 232: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 233: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	116, // 234: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	118, // 235: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	120, // 236: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	122, // 237: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	124, // 238: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	126, // 239: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	128, // 240: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	130, // 241: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	132, // 242: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	135, // 243: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	137, // 244: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	139, // 245: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	141, // 246: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	143, // 247: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	145, // 248: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	149, // 249: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	147, // 250: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 251: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 252: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 253: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 254: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 255: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 256: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 257: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	117, // 258: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	119, // 259: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	121, // 260: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	123, // 261: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	125, // 262: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	127, // 263: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	129, // 264: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	131, // 265: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	133, // 266: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	136, // 267: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	138, // 268: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	140, // 269: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	142, // 270: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	144, // 271: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	146, // 272: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	150, // 273: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	148, // 274: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	251, // [251:275] is the sub-list for method output_type
-	227, // [227:251] is the sub-list for method input_type
-	227, // [227:227] is the sub-list for extension type_name
-	227, // [227:227] is the sub-list for extension extendee
-	0,   // [0:227] is the sub-list for field type_name
+	164, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	165, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	166, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	167, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	168, // 52: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	169, // 53: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	15,  // 54: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	170, // 55: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	171, // 56: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	172, // 57: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	26,  // 58: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	65,  // 59: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	27,  // 60: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	27,  // 61: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	27,  // 62: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	27,  // 63: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	29,  // 64: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	31,  // 65: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	32,  // 66: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	173, // 67: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	171, // 68: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	34,  // 69: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	27,  // 70: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	36,  // 71: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	38,  // 72: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	174, // 73: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	152, // 74: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	2,   // 75: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	172, // 76: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	59,  // 77: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	60,  // 78: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	62,  // 79: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	63,  // 80: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	64,  // 81: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	70,  // 82: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	71,  // 83: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	72,  // 84: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	78,  // 85: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	93,  // 86: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	80,  // 87: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	82,  // 88: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	81,  // 89: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	89,  // 90: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	90,  // 91: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	77,  // 92: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	66,  // 93: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	67,  // 94: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	25,  // 95: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	84,  // 96: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	87,  // 97: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	85,  // 98: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	86,  // 99: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	88,  // 100: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	56,  // 101: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	175, // 102: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	176, // 103: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	177, // 104: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	178, // 105: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	179, // 106: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	180, // 107: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	181, // 108: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	182, // 109: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	183, // 110: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	184, // 111: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	40,  // 112: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	185, // 113: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	14,  // 114: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	17,  // 115: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	28,  // 116: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	30,  // 117: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	33,  // 118: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	35,  // 119: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	37,  // 120: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	186, // 121: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	187, // 122: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	188, // 123: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	189, // 124: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	190, // 125: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	191, // 126: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	192, // 127: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	193, // 128: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	190, // 129: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	193, // 130: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	61,  // 131: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	190, // 132: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	191, // 133: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	193, // 134: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	65,  // 135: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	191, // 136: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	173, // 137: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	171, // 138: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	191, // 139: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	15,  // 140: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	69,  // 141: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	68,  // 142: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	173, // 143: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	194, // 144: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	195, // 145: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	171, // 146: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	196, // 147: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	73,  // 148: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	197, // 149: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	171, // 150: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	194, // 151: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	198, // 152: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	75,  // 153: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	74,  // 154: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	199, // 155: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	192, // 156: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	200, // 157: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 158: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	190, // 159: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	190, // 160: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	76,  // 161: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	79,  // 162: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	201, // 163: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	193, // 164: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	190, // 165: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	193, // 166: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	83,  // 167: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	92,  // 168: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	190, // 169: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	202, // 170: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	203, // 171: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	204, // 172: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	205, // 173: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	84,  // 174: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	206, // 175: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	92,  // 176: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	91,  // 177: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	199, // 178: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	207, // 179: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	208, // 180: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	191, // 181: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	3,   // 182: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	5,   // 183: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	95,  // 184: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	94,  // 185: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	4,   // 186: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	58,  // 187: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	97,  // 188: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	96,  // 189: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	2,   // 190: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	169, // 191: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	102, // 192: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	190, // 193: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	103, // 194: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	104, // 195: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	106, // 196: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	152, // 197: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	98,  // 198: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	99,  // 199: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	105, // 200: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	194, // 201: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	190, // 202: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	109, // 203: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	110, // 204: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	111, // 205: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	209, // 206: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	201, // 207: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	115, // 208: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 209: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	79,  // 210: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	114, // 211: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	115, // 212: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 213: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 214: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 215: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	210, // 216: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	211, // 217: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	210, // 218: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	134, // 219: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	210, // 220: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 221: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	210, // 222: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	134, // 223: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	210, // 224: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	210, // 225: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	134, // 226: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	210, // 227: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	151, // 228: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	141, // 229: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	152, // 230: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 231: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	142, // 232: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	152, // 233: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 234: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 235: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 236: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 237: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 238: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 239: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 240: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 241: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	116, // 242: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	118, // 243: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	120, // 244: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	122, // 245: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	124, // 246: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	126, // 247: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	128, // 248: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	130, // 249: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	132, // 250: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	135, // 251: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	137, // 252: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	139, // 253: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	141, // 254: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	143, // 255: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	145, // 256: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	149, // 257: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	147, // 258: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 259: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 260: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 261: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 262: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 263: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 264: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 265: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	117, // 266: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	119, // 267: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	121, // 268: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	123, // 269: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	125, // 270: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	127, // 271: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	129, // 272: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	131, // 273: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	133, // 274: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	136, // 275: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	138, // 276: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	140, // 277: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	142, // 278: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	144, // 279: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	146, // 280: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	150, // 281: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	148, // 282: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	259, // [259:283] is the sub-list for method output_type
+	235, // [235:259] is the sub-list for method input_type
+	235, // [235:235] is the sub-list for extension type_name
+	235, // [235:235] is the sub-list for extension extendee
+	0,   // [0:235] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -13614,6 +13766,7 @@ func file_transport_pb_service_proto_init() {
 	}
 	file_transport_pb_transcript_proto_init()
 	file_transport_pb_files_proto_init()
+	file_transport_pb_team_proto_init()
 	file_transport_pb_service_proto_msgTypes[3].OneofWrappers = []any{
 		(*ReadRequest_Get)(nil),
 		(*ReadRequest_History)(nil),
@@ -13659,6 +13812,10 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Workers)(nil),
 		(*ReadRequest_Activity)(nil),
 		(*ReadRequest_Forecast)(nil),
+		(*ReadRequest_Inbox)(nil),
+		(*ReadRequest_News)(nil),
+		(*ReadRequest_Locks)(nil),
+		(*ReadRequest_Who)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[56].OneofWrappers = []any{
@@ -13706,6 +13863,10 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Workers)(nil),
 		(*ReadResponse_Activity)(nil),
 		(*ReadResponse_Forecast)(nil),
+		(*ReadResponse_Inbox)(nil),
+		(*ReadResponse_News)(nil),
+		(*ReadResponse_Locks)(nil),
+		(*ReadResponse_Who)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[71].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[92].OneofWrappers = []any{

@@ -83,7 +83,7 @@ func tell(calls []*heldCall, r *boardpb.Result) {
 
 // WaitOf is how long a claim may wait for its keys, or a loop for news.
 func WaitOf(c *boardpb.Command) int64 {
-	return max(c.GetClaim().GetWaitMs(), c.GetClaimNext().GetWaitMs(), c.GetFileWait().GetWaitMs())
+	return max(c.GetClaim().GetWaitMs(), c.GetClaimNext().GetWaitMs(), c.GetFileWait().GetWaitMs(), c.GetLockPaths().GetWaitMs())
 }
 
 // applyWaiting answers a claim that may wait: what it comes to, or pending when the time of the

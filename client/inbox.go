@@ -1,0 +1,105 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// Human is the name under which a message reaches a person, in the dashboard or with "raftboard inbox --questions".
+const Human = boardpb.Human
+
+// Letter is a message for somebody's inbox.
+type Letter struct {
+	To      []string // names; a reply needs none
+	Text    string
+	ReplyTo uint64 // the message that it answers, whose author gets it too
+	Person  bool   // a person wrote it
+}
+
+// Send posts a transcript message that mentions its recipients, so it is not private. The Result's Version is
+// the number of the message. The cluster must be at feature level 3.
+func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error) {
+	if len(letter.To) == 0 && letter.ReplyTo == 0 {
+		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "to",
+			Message: "to: the message is for nobody", Hint: "name a recipient, or the message that it answers"}}
+	}
+	post := &boardpb.Post{To: letter.To, Content: letter.Text, Person: letter.Person, Under: &boardpb.Post_NoParent{NoParent: true}}
+	if letter.ReplyTo > 0 {
+		post.Under, post.OnParentsDesk = &boardpb.Post_Parent{Parent: letter.ReplyTo}, true
+	}
+	return w.Say(ctx, post)
+}
+
+// InboxOptions choose the messages of [Board.Inbox]. The zero value is the caller's unread ones.
+type InboxOptions struct {
+	Name      string        // another name's inbox
+	After     *uint64       // a message, instead of the read position
+	Limit     uint32        // 0: 20; at most 200
+	Wait      time.Duration // how long to wait if there is none
+	AnswersTo uint64        // instead: what others have answered to this message
+	Questions bool          // instead: the messages to Human that nobody has answered
+	Loop      string        // leave out what this loop sent, for sessions that share a name
+}
+
+// Inbox reads the messages that mention the caller or answer its messages, the oldest first. They repeat until you
+// give the last one's number to MarkRead, so a crash loses none. A wait goes on across changes of the leader.
+func (b *Board) Inbox(ctx context.Context, opts InboxOptions) (*wirepb.InboxAnswer, Read, error) {
+	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
+		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Inbox{Inbox: &wirepb.InboxQuery{Name: opts.Name, After: opts.After,
+			Limit: opts.Limit, WaitMs: waitMs, AnswersTo: opts.AnswersTo, Questions: opts.Questions, Loop: opts.Loop}}}
+	}, func(resp *wirepb.ReadResponse) bool { return len(resp.GetInbox().GetRows()) > 0 })
+	return resp.GetInbox(), at, err
+}
+
+// MarkRead moves the read positions of the caller's name: that of the inbox to a message, and that of the news to
+// a rev. Neither moves back, so 0 leaves one as it is.
+func (w writes) MarkRead(ctx context.Context, throughMessage, throughRev uint64) (*boardpb.Result, error) {
+	op := &boardpb.MarkRead{ThroughMessage: throughMessage, ThroughRev: throughRev}
+	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_MarkRead{MarkRead: op}})
+}
+
+// NewsOptions are the options of [Board.News].
+type NewsOptions struct {
+	AfterRev     *uint64       // instead of the read position of the news
+	AfterMessage *uint64       // instead of that of the inbox
+	Loop         string        // whose lost leases and locks to report
+	Wait         time.Duration // how long to wait for fresh news
+}
+
+// News reads what the caller should hear of: unread messages, lost leases, results that were sent back, and changes
+// of the plan. Give Read.Rev to MarkRead, or as AfterRev, and each piece is fresh once.
+func (b *Board) News(ctx context.Context, opts NewsOptions) (*wirepb.NewsAnswer, Read, error) {
+	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
+		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_News{News: &wirepb.NewsQuery{AfterRev: opts.AfterRev,
+			AfterMessage: opts.AfterMessage, Loop: opts.Loop, WaitMs: waitMs}}}
+	}, func(resp *wirepb.ReadResponse) bool { return resp.GetNews().GetFresh() })
+	return resp.GetNews(), at, err
+}
+
+// Who reads who is on the board and what each one does. A limit of 0 is 200.
+func (b *Board) Who(ctx context.Context, limit uint32, opts ReadOptions) (*wirepb.WhoAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Who{Who: &wirepb.WhoQuery{Limit: limit}}})
+	return resp.GetWho(), at, err
+}
+
+// readUntil repeats a read that a node holds, until its answer is enough or the wait is over.
+func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(waitMs int64) *wirepb.ReadRequest,
+	enough func(*wirepb.ReadResponse) bool) (*wirepb.ReadResponse, Read, error) {
+	for until, early := time.Now().Add(wait), 0; ; {
+		asked := time.Now()
+		resp, at, err := b.read(ctx, ReadOptions{}, request(min(max(0, until.Sub(asked)), heldTry).Milliseconds()))
+		if err != nil || enough(resp) || time.Until(until) < time.Millisecond {
+			return resp, at, err
+		}
+		if time.Since(asked) > time.Second {
+			early = 0
+			continue
+		}
+		// A node that is stopping holds nothing. The next read reports a context that has ended.
+		_ = b.c.rest(ctx, min(backoff(early, 50*time.Millisecond, time.Second), time.Until(until)))
+		early++
+	}
+}

@@ -1,0 +1,125 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// LockOptions are the options of [Loop.Lock].
+type LockOptions struct {
+	Duration time.Duration     // how long the lock outlives its last renewal; 0: 60 s
+	Wait     time.Duration     // how long to wait in line; at most MaxWait
+	For      *boardpb.LeaseRef // instead of a Duration: the lock ends with this lease of the loop
+}
+
+// Lock is a grant of paths to a loop. The client renews it as it renews a [Lease].
+type Lock struct {
+	loop   *Loop
+	grant  *boardpb.Result
+	leases []*Lease
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+}
+
+// Lock takes paths, all or none. A path is any text, and covers what is below it. If the Lock is nil, the outcome is
+// held, timeout, or not_ready for a wait that would be a deadlock, and Result.Locks lists what is in the way.
+//
+// A loop may lock what it holds already. The board does not count that, so the first Unlock ends the lock.
+// When ctx ends, the client stops renewing the lock. The cluster must be at feature level 3.
+func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Lock, *boardpb.Result, error) {
+	if err := checkWait(opts.Wait); err != nil {
+		return nil, nil, err
+	}
+	op := &boardpb.LockPaths{Paths: paths, DurationMs: millis(opts.Duration), WaitMs: wholeMillis(opts.Wait), ForClaim: opts.For}
+	work, cancel := context.WithCancelCause(ctx)
+	ans, err := l.submit(ctx, work, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: op}})
+	var res *boardpb.Result
+	if err == nil {
+		res, err = l.c.strict(refusal(ans.result))
+	}
+	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK {
+		cancel(nil)
+		return nil, res, err
+	}
+	for _, lease := range ans.leases {
+		context.AfterFunc(lease.ctx, func() { cancel(context.Cause(lease.ctx)) })
+	}
+	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil
+}
+
+// Lock takes paths for this item, as [Loop.Lock] does. The lock ends with the lease at the latest.
+func (l *Lease) Lock(paths []string, wait time.Duration) (*Lock, *boardpb.Result, error) {
+	return l.loop.Lock(l.ctx, paths, LockOptions{Wait: wait, For: l.For()})
+}
+
+// Generation is the fencing token: it is above that of every lock that somebody else had on these paths.
+func (k *Lock) Generation() uint64 { return k.grant.Generation }
+
+// Paths lists the paths as the board spells them.
+func (k *Lock) Paths() []string {
+	paths := make([]string, len(k.grant.Locks))
+	for i, lock := range k.grant.Locks {
+		paths[i] = lock.Path
+	}
+	return paths
+}
+
+// Context is for the work under the lock. It ends with ErrLost as soon as one of the paths is lost.
+func (k *Lock) Context() context.Context { return k.ctx }
+
+// Unlock gives the paths back. It is no error if they have been lost meanwhile.
+func (k *Lock) Unlock(ctx context.Context) error {
+	k.cancel(ErrWorkEnded) // before anybody else can have them; if the call fails, they run out
+	for _, lease := range k.leases {
+		lease.LetGo()
+	}
+	_, err := k.loop.Unlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation()})
+	return err
+}
+
+// UnlockOptions are the options of Unlock.
+type UnlockOptions struct {
+	Generation uint64 // end only the locks on exactly these paths, and none that is newer than this
+	Force      bool   // also end the locks of others; takes the role orchestrator or operator
+}
+
+// Unlock ends the locks on and below some paths; "." covers all. A Loop ends its own, and a Board those of all
+// the caller's loops. Tally.Changed counts them. Tally.Forbidden counts the locks of others there, and Result.Locks
+// lists the first few.
+func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
+	for ended := uint64(0); ; {
+		op := &boardpb.UnlockPaths{Paths: paths, Generation: opts.Generation, Force: opts.Force}
+		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: op}})
+		if err != nil || res.Tally == nil {
+			return res, err
+		}
+		res.Tally.Changed += ended
+		if ended = res.Tally.Changed; res.Next == 0 || stringFrom(ctx, identityKey) != "" { // one key is one command
+			return res, nil
+		}
+	}
+}
+
+// Locks reads a page of the locks on paths, and who waits for some.
+func (b *Board) Locks(ctx context.Context, q *wirepb.LocksQuery, opts ReadOptions) (*wirepb.LocksAnswer, Read, error) {
+	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Locks{Locks: q}})
+	return resp.GetLocks(), at, err
+}
+
+// grantedLocks describes each lock of a grant as the grant of a lease.
+func grantedLocks(res *boardpb.Result) []grant {
+	out := make([]grant, len(res.Locks))
+	for i, lock := range res.Locks {
+		left := cmp.Or(lock.ExpiresInMs, -1) // 0 would mean a whole duration
+		if lock.Item != "" && !lock.Ended {
+			left = lock.DurationMs // it has no expiry of its own, and keepalives carry this one along
+		}
+		out[i] = grant{boardpb.LockKey(lock.Path), &boardpb.Result{Generation: lock.Generation, DurationMs: lock.DurationMs,
+			ExpiresInMs: left, Renewed: lock.Renewed}}
+	}
+	return out
+}

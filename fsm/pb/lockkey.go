@@ -1,0 +1,41 @@
+package boardpb
+
+import (
+	"net/url"
+	"path"
+	"strings"
+)
+
+// LockPrefix begins the key of every lock on a path. No other key holds a colon.
+const LockPrefix = "lock:"
+
+// Human is the name under which agents reach a person.
+const Human = "human"
+
+// FieldDeadlock is the case of not_ready in which a lock's holder waits, directly or through others, for the caller.
+const FieldDeadlock = "deadlock"
+
+// LockKey is the key of the lease that locks a path. Spellings such as a/b, ./a/b and a//b/ give one key.
+// It escapes as a URL does, because keys reach logs, events and terminals unquoted.
+func LockKey(lockedPath string) string {
+	const hex = "0123456789ABCDEF"
+	key := []byte(LockPrefix)
+	for _, c := range []byte(path.Clean(lockedPath)) {
+		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("._-/", c) >= 0 {
+			key = append(key, c)
+		} else {
+			key = append(key, '%', hex[c>>4], hex[c&15])
+		}
+	}
+	return string(key)
+}
+
+// LockPath is the path that a key locks, if it is the key of a lock.
+func LockPath(key string) (lockedPath string, is bool) {
+	escaped, is := strings.CutPrefix(key, LockPrefix)
+	if !is {
+		return "", false
+	}
+	lockedPath, err := url.PathUnescape(escaped)
+	return lockedPath, err == nil
+}
