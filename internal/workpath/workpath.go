@@ -1,0 +1,75 @@
+package workpath
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// Resolve returns path relative to the top of the Git work tree that contains it, with slashes. A relative path counts from
+// dir, or from the working directory if dir is empty. Symbolic links to directories are followed, and the file need not exist.
+//
+// Outside a work tree the result is relative to dir if the path is below dir, and otherwise it is the path as given.
+// An empty path stays empty, so that an unset variable does not name a whole directory.
+func Resolve(dir, path string) string {
+	base, err := filepath.Abs(dir)
+	if path == "" || err != nil {
+		return path
+	}
+	base = followLinks(base) // first, because ".." leaves the real directory and not the link to it
+	full := path
+	if !filepath.IsAbs(path) {
+		full = filepath.Join(base, path)
+	}
+	full = followLinks(filepath.Clean(full))
+
+	top, found := topOf(full)
+	if _, entered := below(top, base); found && top == full && !entered {
+		// Named from outside, a submodule is one entry of the tree around it. Its own name, ".", would cover everything.
+		if outer, nested := topOf(filepath.Dir(full)); nested {
+			top = outer
+		}
+	}
+	if !found {
+		top = base
+	}
+	if rel, ok := below(top, full); ok {
+		return rel
+	}
+	return filepath.ToSlash(path)
+}
+
+// followLinks resolves the longest leading part of an absolute path that is an existing directory.
+func followLinks(path string) string {
+	for dir, rest := path, ""; ; {
+		if info, err := os.Stat(dir); err == nil && info.IsDir() {
+			if target, err := filepath.EvalSymlinks(dir); err == nil {
+				return filepath.Join(target, rest)
+			}
+		}
+		parent := filepath.Dir(dir)
+		if parent == dir {
+			return path
+		}
+		dir, rest = parent, filepath.Join(filepath.Base(dir), rest)
+	}
+}
+
+// topOf finds the nearest directory at or above path that holds .git, which is a file in a linked work tree or a submodule.
+func topOf(path string) (top string, found bool) {
+	for {
+		if _, err := os.Lstat(filepath.Join(path, ".git")); err == nil {
+			return path, true
+		}
+		parent := filepath.Dir(path)
+		if parent == path {
+			return "", false
+		}
+		path = parent
+	}
+}
+
+// below returns path relative to dir, if it is dir or lies under it.
+func below(dir, path string) (rel string, ok bool) {
+	rel, err := filepath.Rel(dir, path)
+	return filepath.ToSlash(rel), err == nil && (rel == "." || filepath.IsLocal(rel))
+}
