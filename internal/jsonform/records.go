@@ -38,6 +38,8 @@ func Entry(e *boardpb.Entry, withValue bool) Object {
 func Lease(row *wirepb.LeaseRow) Object {
 	l := row.GetLease()
 	o := Obj("key", l.GetKey(), "state", LeaseWord(l), "generation", l.GetGeneration())
+	addLockPath(&o, l.GetKey())
+	o.AddSet("item", l.GetLockFor())
 	o.AddSet("holder", l.GetOwner())
 	o.AddSet("loop", l.GetLoop())
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
@@ -107,6 +109,7 @@ func Event(e *boardpb.Event) Object {
 	o := Obj("rev", e.GetRev(), "sub", e.GetSub(), "time", Time(e.GetWallMs()), "t_ms", e.GetTMs(),
 		"kind", KindWord(e.GetKind()))
 	o.AddSet("key", e.GetKey())
+	addLockPath(&o, e.GetKey())
 	o.AddSet("author", e.GetAuthor())
 	o.AddSet("acting_for", e.GetActingFor())
 	o.AddSet("loop", e.GetLoop())

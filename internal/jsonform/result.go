@@ -42,6 +42,7 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("holder_loop", r.GetHolderLoop())
 	o.AddSet("expires_in_ms", r.GetExpiresInMs())
 	o.AddSet("in_the_way", r.GetInTheWay())
+	o.AddSet("locks", Each(r.GetLocks(), PathLock))
 	o.AddSet("reason", r.GetReason())
 	o.AddSet("result_ref", r.GetResultRef())
 	o.AddSet("previous", Previous(r.GetPrevious()))
@@ -126,8 +127,10 @@ func Needs(list []*boardpb.Need) (out []Object) {
 func Ended(list []*boardpb.Ended) []Object {
 	var out []Object
 	for _, e := range list {
-		out = append(out, Obj("key", e.GetKey(), "generation", e.GetGeneration(),
-			"cause", EnumWord(e.GetCause().String(), "ENDED_BY_"), "time", Time(e.GetWallMs())))
+		o := Obj("key", e.GetKey(), "generation", e.GetGeneration(),
+			"cause", EnumWord(e.GetCause().String(), "ENDED_BY_"), "time", Time(e.GetWallMs()))
+		addLockPath(&o, e.GetKey())
+		out = append(out, o)
 	}
 	return out
 }

@@ -9,13 +9,15 @@ func recordShapes() shapes {
 			previous?:[Previous] posted_version?:int needs?:[Need] your_lease?:Ended counts?:Counts next?:int ended?:[Ended]
 			merged?:bool theirs?:[string] overlap?:[string] missing?:[string] message? hint? field? offset?:int got?:int limit?:int
 			oldest_rev?:int incarnation? namespace? retry_after_ms?:int failed_guard?:int failed_op?:int proposed? duplicate_of?
-			retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool results?:[Result]`,
+			retried?:Retried time_limit_in_ms?:int rule? open?:bool cancelled?:bool locks?:[PathLock] results?:[Result]`,
 		"Problem":  "type? title status:int detail? next_step? ...Result text? ref?",
 		"Previous": "owner generation:int ended_by loop? reason? partial_refs?:[string] partial_omitted?:int ended_at?:time",
 		"Need":     "key result_ref? purged?:bool",
-		"Ended":    "key generation:int cause time",
-		"Counts":   "pattern? entries:int ready:int held:int delayed:int parked:int done:int blocked:int cancelled?:int assigned?:int",
-		"Retried":  "by note? result_ref? worker?",
+		"Ended":    "key generation:int cause time path?",
+		"PathLock": `path holder loop generation?:int item? since?:time expires_in_ms?:int ttl_ms?:int waiting?:bool renewed?:bool
+			ended?:bool`,
+		"Counts":  "pattern? entries:int ready:int held:int delayed:int parked:int done:int blocked:int cancelled?:int assigned?:int",
+		"Retried": "by note? result_ref? worker?",
 		"FileAnswer": `path? deleted?:bool changed?:[string] more?:bool from_line?:int lines?:int text? notice? instructions?
 			files?:[FileRow] unseen?:int unseen_ids?:[string] gone?:[string]`,
 		"FileRow":  "id path version:int author",
@@ -27,9 +29,10 @@ func recordShapes() shapes {
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
-			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?`,
+			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?
+			path? item?`,
 		"Event": `rev:int sub:int time:time t_ms:int kind key? author? acting_for? loop? execution? seq?:int idempotency_key?
 			version?:int prior_version?:int generation?:int prior_generation?:int holder? cause? code? reason? to? call_id? label?
-			oldest_rev?:int nested?:bool`,
+			oldest_rev?:int nested?:bool path?`,
 	}
 }
