@@ -29,7 +29,7 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanU
 	}
 	loop := held.Loop()
 	handle := lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
-	env = append(a.connectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
+	env = append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		"RAFTBOARD_NEEDS_FILE="+needs,
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
@@ -41,16 +41,6 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanU
 		}
 	}
 	return env, cleanUp, nil
-}
-
-// connectionEnv lets another process reach the same board under the same name.
-func (a *app) connectionEnv() []string {
-	as := a.g.As
-	if as == "" && a.g.Token+a.g.TokenFile+a.g.TLS.Cert == "" { // HTTP does not know the system's user
-		as, _ = a.g.WhoAmI() // the connection has checked it
-	}
-	return append(append(os.Environ(), a.g.SecureEnv()...), "RAFTBOARD_BOARD="+a.g.Board, "RAFTBOARD_AS="+as,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(a.g.Endpoints, ","))
 }
 
 func writeNeeds(needs []*boardpb.Need) (path string, err error) {

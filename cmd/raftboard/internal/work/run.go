@@ -5,11 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -83,33 +80,32 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	if err != nil {
 		return err
 	}
-	guard, stopGuard, err := a.startGuard()
+	guard, stopGuard, err := a.console.StartGuard()
 	if err != nil {
 		return err
 	}
 	defer stopGuard()
-	// A closed stderr must not end the work. Unlike Ignore, Notify is not inherited by the child.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	c := &claimant{a: a, b: b, flags: f.claimFlags, keys: []string{f.claim}, ttl: cli.LoopTTL(f.ttl)}
-	defer c.close(ctx)
+	cli.SurviveClosedOutput()
+	c := &cli.Taker{Remote: a.remote, Board: b, TTL: cli.LoopTTL(f.ttl)}
+	defer c.Close(ctx)
 	// The lease belongs to the child's life, not to ours: it stays renewed while the child winds up.
 	work, leave := context.WithCancel(context.WithoutCancel(ctx))
 	defer leave()
 	stay := context.AfterFunc(ctx, leave) // until it is granted there is nothing to wind up
-	r, err := c.take(work)
+	r, err := a.take(work, c, []string{f.claim}, f.claimFlags)
 	if !stay() {
 		return ctx.Err()
 	}
 	if err != nil {
 		return err
 	}
-	guard.WatchLoop(c.loop.ID())
-	lease := c.loop.Held(r.GetKey(), r.GetGeneration())
+	guard.WatchLoop(c.Loop.ID())
+	lease := c.Loop.Held(r.GetKey(), r.GetGeneration())
 	if lease == nil {
 		return &exitcode.Error{Status: exitcode.State, Hint: a.console.Hint("{why $key}", r.GetKey()),
 			Msg: fmt.Sprintf("the lease of %s was over before the command could start", r.GetKey())}
 	}
-	a.console.Warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.loop.ID())
+	a.console.Warn("claimed %s  generation %d  loop %s", r.GetKey(), r.GetGeneration(), c.Loop.ID())
 	if before := steeredText(r) + previousText(r); before != "" {
 		a.console.Warn("%s", strings.TrimSpace(before))
 	}
@@ -119,33 +115,24 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 
 // child runs the command and settles the lease by how it ended.
 func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard *job.Guard, argv []string) error {
-	cmd := exec.Command(argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	if !a.console.StdinTerminal { // it would take the input of the shell once run is in the background
-		cmd.Stdin = os.Stdin
-	}
 	var process *job.Process
 	env, cleanUp, err := a.childEnv(lease, a.urlsToFind())
 	if err == nil {
 		defer cleanUp()
-		cmd.Env = env
-		process, err = guard.Start(cmd)
+		// A terminal's input would be taken from the shell once run is in the background.
+		process, err = cli.StartChild(guard, argv, env, !a.console.StdinTerminal)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.finish(f, lease, client.ErrStopWork))
 	}
-	running, stop := context.WithCancel(lease.Context())
-	defer stop()
-	defer context.AfterFunc(ctx, stop)()
 	var exit *job.ExitError
-	err = process.Wait(running)
-	process.Forget()
+	err = cli.AwaitChild(ctx, lease.Context(), process)
 	switch {
 	case err == nil:
 		return a.finish(f, lease, nil)
 	case errors.Is(err, client.ErrLost):
 		return a.finish(f, lease, err)
-	case errors.Is(err, context.Canceled), signalledWithUs(ctx, err):
+	case errors.Is(err, context.Canceled):
 		if err := a.finish(f, lease, client.ErrStopWork); err != nil {
 			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
 		}
@@ -160,8 +147,6 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 }
 
-const commandStopped = "; the command was stopped"
-
 // leaseLost explains why a command was stopped.
 func (a *app) leaseLost(lease *client.Lease) error {
 	e := lease.Ended()
@@ -170,7 +155,7 @@ func (a *app) leaseLost(lease *client.Lease) error {
 		why = e.Refused.Message
 	}
 	return &exitcode.Error{Status: exitcode.State,
-		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s", lease.Key(), lease.Generation(), why) + commandStopped,
+		Msg:  fmt.Sprintf("the lease of %s (generation %d) was lost: %s", lease.Key(), lease.Generation(), why) + cli.CommandStopped,
 		Hint: a.console.Hint("{claims $key}", lease.Key())}
 }
 
@@ -234,7 +219,7 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 		text = fmt.Sprintf("%s exceeded its time limit of %v, so this attempt failed", key, f.timeLimit)
 	}
 	if stopped {
-		text += commandStopped
+		text += cli.CommandStopped
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: text, Hint: a.console.Hint("{why $key}", key)}
 }
@@ -242,16 +227,4 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 func tooLarge(err error) bool {
 	refused, ok := errors.AsType[*exitcode.Refused](err)
 	return ok && refused.Result.GetCode() == boardpb.Code_CODE_TOO_LARGE
-}
-
-// startGuard starts the process that cleans up if this one is killed.
-func (a *app) startGuard() (guard *job.Guard, stop func(), err error) {
-	if guard, err = job.StartGuard(a.connectionEnv()); err != nil {
-		return nil, nil, fmt.Errorf("starting the process that guards the commands: %w", err)
-	}
-	return guard, func() {
-		if err := guard.Close(); err != nil {
-			a.console.Warn("warning: the process that guards the commands ended early: %v", err)
-		}
-	}, nil
 }

@@ -98,21 +98,21 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	if err != nil {
 		return err
 	}
-	c := &claimant{a: a, b: b, flags: f, keys: keys, handsOver: true}
+	c := &cli.Taker{Remote: a.remote, Board: b, HandsOver: true}
 	switch {
 	case a.g.Loop != "":
-		c.loop = b.AttachLoop(a.g.Loop)
+		c.Loop = b.AttachLoop(a.g.Loop)
 	case f.ttlSet:
-		c.ttl = cli.LoopTTL(f.ttl)
+		c.TTL = cli.LoopTTL(f.ttl)
 	default:
-		c.ttl = cli.LoopTTL(a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)))
+		c.TTL = cli.LoopTTL(a.defaultLease(ctx, cli.First(keys), cli.AsPattern(f.next)))
 	}
-	r, err := c.take(ctx)
+	r, err := a.take(ctx, c, keys, f)
 	if err != nil {
-		c.close(ctx)
+		c.Close(ctx)
 		return err
 	}
-	a.g.Loop = c.loop.ID()
+	a.g.Loop = c.Loop.ID()
 	r.Loop = a.g.Loop
 	if !a.console.Out.Machine() {
 		defer a.console.Suggest("to finish: {complete $key --loop $loop}\nto save partial work: {append YOUR_KEY TEXT --text --for-claim $key --loop $loop}",

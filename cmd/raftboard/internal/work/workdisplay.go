@@ -70,7 +70,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		text += ": " + cli.Plain(at.Err.Error())
 	}
 	if stopped {
-		text += commandStopped
+		text += cli.CommandStopped
 	}
 	d.say(text)
 }

@@ -18,7 +18,6 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/concurrent"
 )
 
 const (
@@ -115,7 +114,7 @@ func attemptsFor(pattern string, settings *boardpb.BoardSettings) uint32 {
 }
 
 func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, runner *job.Runner) error {
-	guard, stopGuard, err := a.startGuard()
+	guard, stopGuard, err := a.console.StartGuard()
 	if err != nil {
 		return err
 	}
@@ -125,12 +124,12 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	aborted, stopSignals := watchWorkerSignals(display.say)
 	defer stopSignals()
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
-	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, waiterTTL), cli.ShortestLoop), Label: "work"}
+	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
 	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
 		guard.WatchLoop(lease.Loop().ID())
 		result, err := a.workOn(itemCtx, lease, runner, urls, display)
-		if errors.Is(err, job.ErrNotStarted) || signalledWithUs(ctx, err) {
+		if errors.Is(err, job.ErrNotStarted) || cli.SignalledWithUs(ctx, err) {
 			err = fmt.Errorf("%w: %w", client.ErrStopWork, err)
 		}
 		return client.Done{Result: result}, err
@@ -165,16 +164,6 @@ func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runne
 		err = client.Permanent(fmt.Errorf("%w; write it to a file and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), a.g.Board))
 	}
 	return result, err
-}
-
-// signalledWithUs tells whether a command died of the signal that ends ctx. A service manager sends
-// SIGTERM to all processes at once, and that is no failure of the item.
-func signalledWithUs(ctx context.Context, err error) bool {
-	var exit *job.ExitError
-	if !errors.As(err, &exit) || exit.Status != 128+int(syscall.SIGTERM) && exit.Status != 128+int(syscall.SIGINT) {
-		return false
-	}
-	return concurrent.Sleep(ctx, cli.SameSignal) != nil
 }
 
 // watchWorkerSignals answers the signals of raftboard work. The first SIGINT or SIGTERM ends the

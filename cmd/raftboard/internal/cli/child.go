@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/concurrent"
+)
+
+// CommandStopped ends the explanation of why a child did not run to its end.
+const CommandStopped = "; the command was stopped"
+
+// ConnectionEnv lets another process reach the same board under the same name.
+func (g *Globals) ConnectionEnv() []string {
+	as := g.As
+	if as == "" && g.Token+g.TokenFile+g.TLS.Cert == "" { // HTTP does not know the system's user
+		as, _ = g.WhoAmI() // the connection has checked it
+	}
+	return append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as,
+		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","))
+}
+
+// StartGuard starts the process that cleans up if this one is killed.
+func (con *Console) StartGuard() (guard *job.Guard, stop func(), err error) {
+	if guard, err = job.StartGuard(con.g.ConnectionEnv()); err != nil {
+		return nil, nil, fmt.Errorf("starting the process that guards the commands: %w", err)
+	}
+	return guard, func() {
+		if err := guard.Close(); err != nil {
+			con.Warn("warning: the process that guards the commands ended early: %v", err)
+		}
+	}, nil
+}
+
+// SurviveClosedOutput keeps a closed stderr from ending the work. Unlike Ignore, Notify is not inherited by the child.
+func SurviveClosedOutput() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
+// StartChild starts a command that writes to this process's output and, with stdin, reads its input.
+func StartChild(guard *job.Guard, argv, env []string, stdin bool) (*job.Process, error) {
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = env, os.Stdout, os.Stderr
+	if stdin {
+		cmd.Stdin = os.Stdin
+	}
+	return guard.Start(cmd)
+}
+
+// AwaitChild waits for a command that may run for as long as held lasts. If held ends first, it stops the command and returns
+// the cause. After an interruption, which ends ctx, it stops the command and returns context.Canceled.
+func AwaitChild(ctx, held context.Context, process *job.Process) error {
+	running, stop := context.WithCancel(held)
+	defer stop()
+	defer context.AfterFunc(ctx, stop)()
+	err := process.Wait(running)
+	process.Forget()
+	if SignalledWithUs(ctx, err) {
+		return context.Canceled
+	}
+	return err
+}
+
+// SignalledWithUs tells whether a command died of the signal that ends ctx. A service manager sends
+// SIGTERM to all processes at once, and that is no failure of the item.
+func SignalledWithUs(ctx context.Context, err error) bool {
+	var exit *job.ExitError
+	if !errors.As(err, &exit) || exit.Status != 128+int(syscall.SIGTERM) && exit.Status != 128+int(syscall.SIGINT) {
+		return false
+	}
+	return concurrent.Sleep(ctx, SameSignal) != nil
+}

@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+)
+
+// WaiterTTL is how long a killed process stays in the line for a key or a path.
+const WaiterTTL = 5 * time.Second
+
+// Taker looks after the loop in which a command asks for a lease or a lock. The client does the waiting.
+type Taker struct {
+	Remote *Remote
+	Board  *client.Board
+	TTL    time.Duration // of the loop once it holds the lease; 0 if the user named the loop
+	Loop   *client.Loop
+
+	HandsOver bool // the client is not to renew and end the lease
+}
+
+// Request asks for a grant in a loop, and waits in line for at most wait.
+type Request func(ctx context.Context, loop *client.Loop, wait time.Duration) (*boardpb.Result, error)
+
+// CheckWait refuses a --wait that the board would not take.
+func CheckWait(wait time.Duration) error {
+	if wait < 0 || wait > client.MaxWait {
+		return exitcode.Usagef("--wait 5m", "--wait %v is not between 0 and %v", wait, client.MaxWait)
+	}
+	return nil
+}
+
+// Take makes the request. Whether or not it succeeds, t.Loop is then the loop that it used, or nil.
+func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (*boardpb.Result, error) {
+	for deadline := time.Now().Add(wait); ; {
+		if err := t.open(ctx, wait); err != nil {
+			return nil, err
+		}
+		r, err := t.ask(ctx, wait, request)
+		ownWait := wait > 0 && t.TTL > 0
+		if !ownWait || ctx.Err() != nil || r.GetOutcome() != boardpb.Outcome_OUTCOME_CANCELLED && !errors.Is(err, client.ErrLoopEnded) {
+			if r, err = Settled(r, err); err == nil && ownWait {
+				err = t.prolongLoop(ctx)
+			}
+			return r, err
+		}
+		// This process was suspended or cut off, and the board took it for dead.
+		if wait = time.Until(deadline); wait <= 0 {
+			return Settled(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Message: "the time to wait ran out while the board did not hear from this process"}, nil)
+		}
+		t.Close(ctx)
+	}
+}
+
+func (t *Taker) ask(ctx context.Context, wait time.Duration, request Request) (*boardpb.Result, error) {
+	loop := t.Loop
+	if t.HandsOver { // the keepalives of other processes cover a grant only if it came under an idempotency key
+		loop = t.Board.AttachLoop(loop.ID())
+		defer t.withdraw(ctx, loop)
+	}
+	return request(ctx, loop, wait)
+}
+
+// withdraw lets the client take back an interrupted request before this process exits.
+func (t *Taker) withdraw(ctx context.Context, loop *client.Loop) {
+	if ctx.Err() == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LastWords)
+	defer cancel()
+	if loop.Flush(ctx) != nil {
+		t.Remote.console.Warn("warning: the claim may still wait for its turn: no node answered within %v", LastWords)
+	}
+}
+
+// open opens a loop unless there is one. The client keeps it alive while this process lives.
+func (t *Taker) open(ctx context.Context, wait time.Duration) (err error) {
+	if t.Loop != nil {
+		return nil
+	}
+	ttl := t.TTL
+	if wait > 0 {
+		ttl = WaiterTTL
+	}
+	t.Loop, err = t.Board.OpenLoop(ctx, client.LoopOptions{TTL: ttl})
+	return Refused(err)
+}
+
+// Close ends the loop unless the user named it. It works also after an interruption.
+func (t *Taker) Close(ctx context.Context) {
+	if t.TTL == 0 || t.Loop == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LastWords)
+	defer cancel()
+	if err := t.Loop.Close(ctx); err != nil {
+		t.Remote.console.Warn("warning: loop %s was not closed: %v", t.Loop.ID(), err)
+	}
+	t.Loop = nil
+}
+
+// prolongLoop gives a waiter's short loop the ttl that a holder needs. Below feature level 2 the ttl
+// stays short, and the loop lives for as long as it holds the lease.
+func (t *Taker) prolongLoop(ctx context.Context) error {
+	op := &boardpb.LoopKeepalive{Loops: []*boardpb.LoopRenewal{{Loop: t.Loop.ID(), TtlMs: t.TTL.Milliseconds()}}}
+	_, err := t.Loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopKeepalive{LoopKeepalive: op}})
+	if errors.Is(err, client.ErrNotActive) {
+		return nil
+	}
+	return Refused(err)
+}
