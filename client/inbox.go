@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -26,7 +27,10 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "to",
 			Message: "to: the message is for nobody", Hint: "name a recipient, or the message that it answers"}}
 	}
-	post := &boardpb.Post{To: letter.To, Content: letter.Text, Person: letter.Person, Under: &boardpb.Post_NoParent{NoParent: true}}
+	post := &boardpb.Post{Content: letter.Text, Person: letter.Person, Under: &boardpb.Post_NoParent{NoParent: true}}
+	for _, name := range letter.To {
+		post.To = append(post.To, strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), "@"))) // as a mention is read
+	}
 	if letter.ReplyTo > 0 {
 		post.Under, post.OnParentsDesk = &boardpb.Post_Parent{Parent: letter.ReplyTo}, true
 	}

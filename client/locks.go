@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -73,11 +74,17 @@ func (k *Lock) Context() context.Context { return k.ctx }
 
 // Unlock gives the paths back. It is no error if they have been lost meanwhile.
 func (k *Lock) Unlock(ctx context.Context) error {
-	k.cancel(ErrWorkEnded) // before anybody else can have them; if the call fails, they run out
 	for _, lease := range k.leases {
-		lease.LetGo()
+		lease.finish()
 	}
+	k.cancel(ErrWorkEnded) // before anybody else can have the paths
 	_, err := k.loop.Unlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation()})
+	if err == nil || errors.Is(err, ErrLoopEnded) {
+		return nil
+	}
+	for _, lease := range k.leases {
+		k.loop.addLetGo(lease.For()) // so that they run out
+	}
 	return err
 }
 

@@ -108,7 +108,11 @@ func (l *Loop) settle(cmd *boardpb.Command) (answer, error) {
 // cancelWait ends a claim that waits and answers what it came to before, if it did.
 func (l *Loop) cancelWait(cmd *boardpb.Command) (answer, error) {
 	op := &boardpb.WaitCancel{IdempotencyKey: cmd.IdempotencyKey}
-	return l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: op}})
+	ans, err := l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: op}})
+	if err == nil && cmd.GetLockPaths() != nil && ans.result.Outcome == boardpb.Outcome_OUTCOME_OK {
+		return l.b.resubmit(l.c.ctx, cmd) // only the request's own answer lists the locks
+	}
+	return ans, err
 }
 
 // checkWait refuses a wait that no server takes, also where nothing would be waited for.

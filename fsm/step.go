@@ -51,7 +51,9 @@ func (m *machine) step(stamp *boardpb.Stamp, c *boardpb.Command) (*boardpb.Resul
 		return nil, fmt.Errorf("the cluster rises to feature level %d, and this binary knows %d: upgrade it", level, MaxLevel)
 	}
 	m.state.SetTime(stamp.TMs, stamp.WallMs)
-	return m.deliver(m.run(stamp, c)), nil
+	r := m.run(stamp, c)
+	m.serveLocks()
+	return m.deliver(r), nil
 }
 
 // run takes a command through the stages that all commands share.
@@ -152,6 +154,21 @@ func (m *machine) commit(x *state.Txn, free []string) {
 		x = m.state.BeginTxn(name, nil)
 		free = board.Serve(x, free)
 		commitServed(x)
+	}
+	m.serveLocks()
+}
+
+// serveLocks tries the requests for locks that the last commits may have let through, each in a commit of its own.
+// Only a request that ends can stir others, so there is an end.
+func (m *machine) serveLocks() {
+	for waits := m.state.TakeStirredLockWaits(); len(waits) > 0; waits = m.state.TakeStirredLockWaits() {
+		for _, w := range waits {
+			if m.state.BoardExists(w.Board) && !m.state.Paused(w.Board) {
+				x := m.state.BeginTxn(w.Board, nil)
+				board.ServeLockWait(x, w.Number)
+				commitServed(x)
+			}
+		}
 	}
 }
 

@@ -74,6 +74,7 @@ func (s *Server) assembleAPI() (err error) {
 		Strangers: limits.NewGate("calls without a credential that it knows", auth.MaxStrangers)}
 	s.service = service.New(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
 	s.watches = &watch.Hub{Member: s.member, Service: s.service, Metrics: s.metrics, Watchers: watchers, Together: together, Shared: shared}
+	s.service.Bells = s.watches
 	cluster := &grpcapi.ClusterFace{Member: s.member, Auth: callers, Service: s.service, Monitor: s.monitor, Links: s.enlist.Links, Logger: logger}
 
 	s.grpcServer, s.health = grpcapi.NewServer(s.wire, s.member, callers, s.service, cfg.Limits.streams()), health.NewServer()

@@ -154,10 +154,17 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 		next.Retried = nil
 	}
 	x.PutLease(next)
+	lost := false
 	switch cause {
 	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_TAKEOVER, boardpb.EndedBy_ENDED_BY_FORCED,
 		boardpb.EndedBy_ENDED_BY_EXECUTION, boardpb.EndedBy_ENDED_BY_CANCELLED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		lost = true
 		tell(x, l, cause)
+	}
+	if state.IsPathLock(l.Key) {
+		x.DropLock(l.Key)
+	} else {
+		endLocksFor(x, l, lost)
 	}
 	return next
 }
@@ -200,9 +207,11 @@ func tell(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) {
 		return
 	}
 	loop := state.CloneLoop(old)
-	loop.Untold = append(slices.Clone(loop.Untold), &boardpb.Ended{
-		Key: l.Key, Generation: l.Generation, Cause: cause, TMs: x.T(), WallMs: x.Wall(),
-	})
+	ending := &boardpb.Ended{Key: l.Key, Generation: l.Generation, Cause: cause, TMs: x.T(), WallMs: x.Wall()}
+	if x.AtLevel(state.Level3) {
+		ending.Rev = x.Rev()
+	}
+	loop.Untold = append(slices.Clone(loop.Untold), ending)
 	most := state.MaxUntold
 	if x.AtLevel(state.Level2) {
 		most = state.MaxLeases // a loop may lose all its leases at once, and must hear of each

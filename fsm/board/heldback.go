@@ -68,7 +68,7 @@ func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 func ServeWait(x *state.Txn, w *boardpb.Wait) (over bool) {
 	key := ""
 	switch {
-	case w.Files != nil:
+	case w.Files != nil, w.Lock != nil:
 		return false
 	case w.Next != nil:
 		if key = nextFor(x, w); key == "" {

@@ -12,13 +12,14 @@ import (
 // constant: the operations on a lease that exists.
 var (
 	heartbeatOp = keyOp(operation[*boardpb.Heartbeat]{role: writers, surface: leaseSurface, flags: needsLoop, recall: recallRenewal, apply: Heartbeat,
+		usesLevel3: func(o *boardpb.Heartbeat) bool { return state.IsPathLock(o.GetKey()) },
 		check: func(o *boardpb.Heartbeat) *boardpb.Result {
-			return firstBad(checkKey(o.Key), checkDuration("extend_ms", o.ExtendMs))
+			return firstBad(checkHeldKey(o.Key), checkDuration("extend_ms", o.ExtendMs))
 		}})
 	releaseOp = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release,
-		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 },
+		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 || state.IsPathLock(o.GetKey()) },
 		check: func(o *boardpb.Release) *boardpb.Result {
-			return firstBad(checkKey(o.Key), checkRetryAfter(o.RetryAfterMs))
+			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs))
 		},
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -272,6 +273,8 @@ func emitEnd(x *state.Txn, kind boardpb.Kind, l *boardpb.Lease, p *boardpb.Previ
 		if kind == boardpb.Kind_KIND_RELEASE {
 			kind = boardpb.Kind_KIND_PHASE_UNLOCK
 		}
+	} else if state.IsPathLock(l.Key) { // so that nobody who follows the queue takes it for an attempt
+		kind, surface = boardpb.Kind_KIND_UNLOCK, boardpb.Surface_SURFACE_LOOP
 	}
 	x.Emit(&boardpb.Event{Kind: kind, Surface: surface, Key: l.Key, Generation: p.Generation,
 		Holder: p.Owner, Cause: p.EndedBy})
@@ -286,10 +289,7 @@ func emitEnd(x *state.Txn, kind boardpb.Kind, l *boardpb.Lease, p *boardpb.Previ
 
 // Heartbeat extends the caller's live lease. It takes no rev and no event (SPEC F-32).
 func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
-	if _, r := leasedSpace(x, o.Key); r != nil {
-		return r
-	}
-	l, r := fence(x, o.Key, o.Generation)
+	l, r := heldByCaller(x, o.Key, o.Generation)
 	if r != nil {
 		return r
 	}
@@ -301,14 +301,11 @@ func Heartbeat(x *state.Txn, o *boardpb.Heartbeat) *boardpb.Result {
 
 // Release gives a key back; its generation stays.
 func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
-	if _, r := leasedSpace(x, o.Key); r != nil {
-		return r
-	}
-	l, r := fence(x, o.Key, o.Generation)
+	l, r := heldByCaller(x, o.Key, o.Generation)
 	if r != nil {
 		return r
 	}
-	if o.RetryAfterMs > 0 {
+	if o.RetryAfterMs > 0 && !state.IsPathLock(o.Key) {
 		return postpone(x, l, o.RetryAfterMs)
 	}
 	if o.Refund && l.Attempts > 0 {

@@ -185,7 +185,7 @@ func shown(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 		return l // no loop was asked then, and what it renewed is not kept
 	}
 	loop := b.Loop(l.Loop)
-	expires := EffectiveExpiry(l, loop)
+	expires := lockExpiry(b, l)
 	if expires == l.ExpiresTMs {
 		return l
 	}
@@ -214,26 +214,44 @@ func LoopByID(b *state.Board, id string, limit uint32, after string) (
 		return loop, nil, "", nil
 	}
 	page := newPage(limit, state.MaxLeases, state.MaxLeases)
-	last, scanned := "", 0
-	b.PeekLeasesAndLocks(from, func(key string, l *boardpb.Lease) bool {
-		match := l.State == held && l.Loop == id
-		if scanned++; scanned > scanMost || match && !page.fits(proto.Size(l)) {
-			next = last
-			return false
+	for _, key := range keysHeldBy(b, loop) {
+		if key < from {
+			continue
 		}
-		last = key
-		if match {
-			leases = append(leases, shown(b, state.CloneLease(l)))
+		l := b.Lease(key)
+		if !page.fits(proto.Size(l)) {
+			return loop, leases, leases[len(leases)-1].Key, nil
 		}
-		return from != "" || len(leases) < int(loop.Holds)
-	})
-	return loop, leases, next, nil
+		leases = append(leases, shown(b, l))
+	}
+	return loop, leases, "", nil
 }
 
-// whyNotHeld says why nothing of that name can be held: it is neither a key nor a phase.
+// keysHeldBy lists what a loop holds, in order. It looks at no item that is not held.
+func keysHeldBy(b *state.Board, loop *boardpb.Loop) []string {
+	keys := b.LockKeysOf(loop)
+	add := func(key string, l *boardpb.Lease) bool {
+		if l.State == held && l.Loop == loop.Id {
+			keys = append(keys, key)
+		}
+		return len(keys) < int(loop.Holds)
+	}
+	b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, "", add)
+	b.PeekLeasesAndLocks(state.PhaseKey(""), func(key string, l *boardpb.Lease) bool {
+		_, phase := state.PhaseOf(key)
+		return phase && add(key, l)
+	})
+	slices.Sort(keys)
+	return keys
+}
+
+// whyNotHeld says why nothing of that name can be held: it is no key, phase or lock on a path.
 func whyNotHeld(name string) string {
 	if id, phase := state.PhaseOf(name); phase {
 		return state.CheckPhaseID(id)
+	}
+	if state.IsPathLock(name) {
+		return state.CheckLockKey(name)
 	}
 	return state.CheckKey(name)
 }

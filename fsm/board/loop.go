@@ -182,7 +182,7 @@ func LoopClose(x *state.Txn, o *boardpb.LoopClose) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: id}
 	}
 	for _, key := range x.Holdings(id, state.MaxLeases, false) {
-		if lease := x.Lease(key); lease.State == held && lease.Loop == id {
+		if lease := x.Lease(key); lease.GetState() == held && lease.Loop == id {
 			lease = endLease(x, lease, free, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED, "")
 			emitEnd(x, boardpb.Kind_KIND_RELEASE, lease, lease.Previous[0])
 		}

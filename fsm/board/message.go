@@ -17,7 +17,8 @@ const FieldParent = "parent"
 
 // constant: the operations that package transcript applies.
 var (
-	postOp        = newOp(operation[*boardpb.Post]{role: writers, surface: transcriptSurface, flags: says | runsAlone, check: checkPost})
+	postOp = newOp(operation[*boardpb.Post]{role: writers, surface: transcriptSurface, flags: says | runsAlone, check: checkPost,
+		usesLevel3: func(o *boardpb.Post) bool { return len(o.GetTo()) > 0 || o.GetOnParentsDesk() }})
 	postDigestOp  = newOp(operation[*boardpb.PostDigest]{role: anyOf(boardpb.Role_ROLE_DIGESTER), surface: transcriptSurface, flags: says, check: checkDigest})
 	commitDeltaOp = newOp(operation[*boardpb.CommitDelta]{role: writers, surface: transcriptSurface,
 		checkWith: func(c *boardpb.Command, o *boardpb.CommitDelta) *boardpb.Result {
@@ -44,14 +45,14 @@ var (
 )
 
 func checkPost(o *boardpb.Post) *boardpb.Result {
-	if r := firstBad(CheckDesk(o.Desk), checkAnswers(o), checkText("content", o.Content, state.MaxValueBytes)); r != nil {
+	if r := firstBad(CheckDesk(o.Desk), checkAnswers(o), checkText("content", o.Content, state.MaxValueBytes), checkRecipients(o)); r != nil {
 		return r
 	}
 	event := o.Kind == boardpb.MessageKind_MESSAGE_KIND_EVENT
-	switch {
-	case len(o.Content) > state.MaxMessageBytes:
-		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "content", Got: uint64(len(o.Content)), Limit: state.MaxMessageBytes,
-			Message: fmt.Sprintf("a message of %d bytes, the limit is %d", len(o.Content), state.MaxMessageBytes),
+	switch size := len(AddressedContent(o)); {
+	case size > state.MaxMessageBytes:
+		return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: "content", Got: uint64(size), Limit: state.MaxMessageBytes,
+			Message: fmt.Sprintf("a message of %d bytes, the limit is %d", size, state.MaxMessageBytes),
 			Hint:    "write what you found to a key, and say where it is"}
 	case !event && o.Kind > boardpb.MessageKind_MESSAGE_KIND_CHAT || o.Kind < 0:
 		return bad("kind", "it is chat or event")

@@ -16,6 +16,7 @@ var operations = byMessage(
 	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
+	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,
 	phaseReopenOp, phaseResolveOp, phaseSettleOp,
 	postOp, commitDeltaOp, notePresentOp, dropConversationOp, importWatermarksOp, postDigestOp, archiveMessagesOp,

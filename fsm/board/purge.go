@@ -34,7 +34,7 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		if !strings.HasPrefix(key, pattern.Prefix()) {
 			return false
 		}
-		if _, lock := state.PhaseOf(key); lock {
+		if state.IsLock(key) {
 			return true
 		}
 		if pattern.Match(key) {

@@ -130,7 +130,9 @@ func endAll(x *state.Txn) {
 	endWaits(x, "", &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED})
 	held, waiting, loops := x.Unfinished()
 	for _, key := range held {
-		endLease(x, x.Lease(key), free, boardpb.EndedBy_ENDED_BY_RESTORED, "")
+		if l := x.Lease(key); l != nil { // a lock may have ended with its item
+			endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RESTORED, "")
+		}
 	}
 	for _, key := range waiting {
 		next := state.CloneLease(x.Lease(key))

@@ -103,6 +103,8 @@ func command(x *state.Txn, w *boardpb.Wait) *boardpb.Command {
 		c.Op = &boardpb.Command_ClaimNext{ClaimNext: w.Next}
 	case w.Files != nil:
 		c.Op = &boardpb.Command_FileWait{FileWait: w.Files}
+	case w.Lock != nil:
+		c.Op = &boardpb.Command_LockPaths{LockPaths: w.Lock}
 	default:
 		c.Op = &boardpb.Command_Claim{Claim: w.Claim}
 	}

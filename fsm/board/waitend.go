@@ -22,6 +22,10 @@ func expireWait(x *state.Txn, id string) {
 		Conclude(x, w, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Field: WokenTimeout, File: &boardpb.FileAnswer{Woken: true}})
 		return
 	}
+	if w.Lock != nil {
+		expireLockWait(x, w)
+		return
+	}
 	x.As(command(x, w), func() {
 		var r *boardpb.Result
 		if w.Next != nil {

@@ -72,6 +72,8 @@ type board struct {
 	after      afterIndex
 	neededBy   links
 	followers  links
+	locks      links           // on paths: by holder, then loop NUL item NUL key
+	sentBack   links           // by worker, then rev and key
 	expiring   []expiringItems // by namespace
 	retention  Deadline        // when the next of those goes; zero: never
 }
@@ -200,7 +202,7 @@ func (b *board) recount() {
 	b.last.key, b.last.space = "", nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
 	b.queues, b.patterns, b.neededBy = make([]readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
-	b.after, b.followers = afterIndex{}, links{}
+	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
 	b.indexRules()
 	b.expiring, b.statuses = nil, statusIndex{}
 	if len(b.schema.retaining) > 0 {
@@ -251,6 +253,7 @@ func (b *board) recount() {
 		b.count(key, func(c *boardpb.NamespaceCounts) { countLease(c, l, 1) })
 		b.indexItem(l, rec.now)
 		b.followNeeds(key, nil, l)
+		b.followSentBack(key, nil, l.Retried)
 		b.followTomb(key, nil, nil)
 		if len(activeAfter(l)) > 0 {
 			followers = append(followers, CloneLease(l))
@@ -391,8 +394,8 @@ func (x *Txn) Stranded(schema *Schema) (first string, n int) {
 	})
 	leaseTable.on(x.b).scan(func(key string, r *Record[*leaseRecord]) bool {
 		l := r.newest().now.lease()
-		if _, lock := PhaseOf(key); lock {
-			return true // a phase is in no namespace
+		if IsLock(key) {
+			return true // a lock is in no namespace
 		}
 		if l.State != boardpb.LeaseState_LEASE_STATE_FREE && !l.Posted {
 			check(key)

@@ -50,7 +50,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 		Unmet: l.Unmet, Dependents: l.Dependents, ExpectedDependents: l.ExpectedDependents, PartialOmitted: l.PartialOmitted, DelayMs: l.DelayMs,
 		MaxAttempts: l.MaxAttempts, EarlierAttempts: l.EarlierAttempts,
 		Cancelled: l.Cancelled, Assignee: l.Assignee, After: l.After, Awaiting: l.Awaiting, Unmatched: l.Unmatched, NeedsPos: l.NeedsPos,
-		TimeLimitMs: l.TimeLimitMs, Retried: l.Retried, Poster: l.Poster,
+		TimeLimitMs: l.TimeLimitMs, Retried: l.Retried, Poster: l.Poster, LockFor: l.LockFor,
 	}
 	return to
 }
@@ -86,7 +86,7 @@ func CloneUsage(u *boardpb.Usage) *boardpb.Usage {
 
 // CloneEnded and ClonePrevious copy what loops and leases remember.
 func CloneEnded(e *boardpb.Ended) *boardpb.Ended {
-	return &boardpb.Ended{Key: e.Key, Generation: e.Generation, Cause: e.Cause, TMs: e.TMs, WallMs: e.WallMs, ToldSeq: e.ToldSeq, ToldKey: e.ToldKey}
+	return &boardpb.Ended{Key: e.Key, Generation: e.Generation, Cause: e.Cause, TMs: e.TMs, WallMs: e.WallMs, ToldSeq: e.ToldSeq, ToldKey: e.ToldKey, Rev: e.Rev}
 }
 
 func ClonePrevious(p *boardpb.Previous) *boardpb.Previous {

@@ -140,6 +140,10 @@ func (x *Txn) commitLease(at uint64, key string, l *boardpb.Lease) {
 	}
 	b.retried += retriedStates(next, l) - retriedStates(rec, old)
 	b.followNeeds(key, old, l)
+	b.followSentBack(key, old.GetRetried(), l.GetRetried())
+	if IsPathLock(key) {
+		x.s.lockChanged(b, key, old, l)
+	}
 	b.followAfter(key, activeAfter(old), activeAfter(l))
 	if !sameUntriedItem(old, l) { // one commit may unblock thousands, and these two look up each key
 		b.followNames(key, old, l)

@@ -224,8 +224,10 @@ func (e *encoder) writeSteering(v *boardpb.Lease) {
 		e.str(r.Note)
 		e.str(r.ResultRef)
 		e.str(r.Worker)
+		e.u64(r.Rev)
 	}
 	e.textField(46, v.Poster)
+	e.textField(47, v.LockFor)
 }
 
 func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
@@ -261,6 +263,10 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 		if u.ToldKey != "" {
 			e.added(19, uint64(i+1))
 			e.str(u.ToldKey)
+		}
+		if u.Rev > 0 {
+			e.added(20, uint64(i+1))
+			e.u64(u.Rev)
 		}
 	}
 	return e.sum()

@@ -104,7 +104,7 @@ func (f *forking) leases() {
 	leaseTable.walk(f.then, func(rec *leaseRecord) bool {
 		var copies []*packed
 		for _, p := range rec.all() {
-			if p.Rev > f.then.Rev() {
+			if p.Rev > f.then.Rev() || IsPathLock(p.key()) {
 				break
 			}
 			p.readLease(&l)
@@ -188,7 +188,12 @@ func (s *State) inheritFloors(b *board, src *Board) {
 	entryTable.walk(src, func(k *Key) bool { raise(k.newest().key(), k.newest().Version, 0); return true })
 	phaseTable.walk(src, func(p *phaseRecord) bool { raise(PhaseKey(p.now.Id), p.now.Version, 0); return true })
 	raise(messagePrefix, src.LastMessage(), 0)
-	leaseTable.walk(src, func(l *leaseRecord) bool { raise(l.now.key(), 0, l.now.lease().Generation); return true })
+	leaseTable.walk(src, func(l *leaseRecord) bool {
+		if !IsPathLock(l.now.key()) {
+			raise(l.now.key(), 0, l.now.lease().Generation)
+		}
+		return true
+	})
 	fileChangeTable.walk(src, func(c *boardpb.FileChange) bool {
 		if b.reached(FileKey(c.File)) > 0 {
 			raise(FileKey(c.File), c.Version, 0)

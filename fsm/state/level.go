@@ -82,12 +82,15 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Release":        4,
 	"Purge":          7,
 	"Command":        170,
+	"Ended":          8,
+	"Wait":           15,
+	"Post":           10,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
-	case hasField(r.ProtoReflect(), isLevel3Field):
+	case isOfPathLock(r), hasField(r.ProtoReflect(), isLevel3Field):
 		return Level3
 	case hasField(r.ProtoReflect(), isLevel2Field):
 		return Level2

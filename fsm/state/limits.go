@@ -76,6 +76,13 @@ const (
 	SteerStepBytes   = 256 << 10     // of the values that one step of an edit stores
 	ExpiredPerStep   = 64            // done items that keep_done removes in one commit
 
+	MaxLockPaths     = 256  // of one request
+	MaxLockPathBytes = 1024 // of one path
+	DefaultLockMs    = 60_000
+	LocksNamed       = 16   // that a refusal lists
+	DeadlockScan     = 8192 // paths and locks that the search for a deadlock looks at
+	MaxNewsPositions = 1024 // names whose position in the news a board remembers
+
 	IdemPerPrincipal = 10_000
 	IdemPerBoard     = 100_000
 	IdemKeptMs       = 3_600_000

@@ -144,6 +144,7 @@ func MessageBytes(p *boardpb.Posted) uint64 {
 }
 
 func (x *Txn) commitMessages(at uint64) {
+	x.withdrawArchived()
 	commitPlain(x, at, messageTable, (*encoder).posted)
 	for _, ch := range messageTable.staged(x).list {
 		switch {
@@ -178,6 +179,7 @@ func (b *board) followMessage(p *boardpb.Posted) {
 	}
 	b.indexStep(p)
 	b.followSummary(p)
+	b.deliver(p)
 	EachSuperseded(p, func(n uint64) {
 		if MaySupersede(m, b.message(n).GetMessage()) {
 			b.said.Insert(placeIn(supersedeOrder(n), m.Sequence))

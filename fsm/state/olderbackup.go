@@ -73,6 +73,11 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if isOfJob(r) { // no restore continues one
 		return nil, nil
 	}
+	if r.Board != ClusterBoard {
+		if r = withoutPathLocks(b.view.Board(r.Board), r); r == nil {
+			return nil, nil
+		}
+	}
 	feature, converted := level3Feature(r), stripLevel3(b.level3, b.convertItems(r))
 	if converted != nil && b.level < Level2 {
 		feature, converted = cmp.Or(feature, level2Feature(converted), runningDelay(b.view, converted)), stripLevel2(converted)

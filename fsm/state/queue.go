@@ -66,6 +66,8 @@ func (b *board) indexItem(l *boardpb.Lease, stored *packed) {
 	if space := b.space(l.Key); space != nil {
 		b.statuses.add(l, stored)
 		b.followItem(space, l, +1)
+	} else if IsPathLock(l.Key) {
+		b.followLock(l, +1)
 	}
 }
 
@@ -74,6 +76,8 @@ func (b *board) unindexItem(l *boardpb.Lease) {
 	if space := b.space(l.Key); space != nil {
 		b.statuses.remove(l)
 		b.followItem(space, l, -1)
+	} else if IsPathLock(l.Key) {
+		b.followLock(l, -1)
 	}
 }
 

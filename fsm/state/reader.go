@@ -154,7 +154,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 }
 
 func (r *reader) steering(l *boardpb.Lease) {
-	l.Cancelled, l.Assignee, l.After, l.Retried, l.Poster = r.added(38) != 0, "", nil, nil, ""
+	l.Cancelled, l.Assignee, l.After, l.Retried, l.Poster, l.LockFor = r.added(38) != 0, "", nil, nil, "", ""
 	if r.has(39) {
 		l.Assignee = r.str()
 	}
@@ -163,10 +163,13 @@ func (r *reader) steering(l *boardpb.Lease) {
 	}
 	l.Awaiting, l.Unmatched, l.NeedsPos, l.TimeLimitMs = r.added(41) != 0, uint32(r.added(42)), r.added(43), int64(r.added(44))
 	if r.has(45) {
-		l.Retried = &boardpb.Retried{By: r.str(), Note: r.str(), ResultRef: r.str(), Worker: r.str()}
+		l.Retried = &boardpb.Retried{By: r.str(), Note: r.str(), ResultRef: r.str(), Worker: r.str(), Rev: r.u64()}
 	}
 	if r.has(46) {
 		l.Poster = r.str()
+	}
+	if r.has(47) {
+		l.LockFor = r.str()
 	}
 }
 

@@ -95,8 +95,8 @@ func (x *Txn) trimTombstones() {
 // followTomb keeps the order of keys of which only numbers are left: no live entry, and a
 // lease that is free or none. old and oldLease are the records before the change.
 func (b *board) followTomb(key string, old *Key, oldLease *packed) {
-	if _, lock := PhaseOf(key); lock {
-		return // its phase stays, and so does the number of its grants
+	if IsLock(key) {
+		return // that of a phase stays with the number of its grants, and that of a path leaves no record
 	}
 	if at, was := tombAt(key, old, oldLease); was {
 		b.tombs.Delete(at)

@@ -60,7 +60,7 @@ func (c *ruleCounts) add(l *boardpb.Lease, sign int) {
 
 // rulesOf lists the rules of a key by their patterns. Callers must not change the list.
 func (b *board) rulesOf(key string) (rules []*ruleIndex) {
-	if _, lock := PhaseOf(key); lock || b.rules.empty() {
+	if b.rules.empty() || IsLock(key) {
 		return nil
 	}
 	b.rules.matching(key, func(r *ruleIndex) {
@@ -111,7 +111,7 @@ func (b *board) indexRules() {
 func (b *board) countForRule(r *ruleIndex) {
 	prefix := r.pattern.Prefix()
 	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[*leaseRecord]) bool {
-		if _, lock := PhaseOf(key); !lock && r.pattern.Match(key) {
+		if !IsLock(key) && r.pattern.Match(key) {
 			switch l := rec.newest().now; l.status() {
 			case boardpb.ItemStatus_ITEM_STATUS_READY, boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
 				r.counts.pending++

@@ -143,6 +143,9 @@ func (k *Key) Newest() *boardpb.Entry { return k.newest().entry() }
 // ReadNewest is Newest into a message of the caller.
 func (k *Key) ReadNewest(e *boardpb.Entry) { k.newest().readEntry(e) }
 
+// NewestRev is the rev of the newest version.
+func (k *Key) NewestRev() uint64 { return k.newest().Rev }
+
 // Live tells whether the key has a value now. Like Deleted and NewestVersion, it takes nil.
 func (k *Key) Live() bool { return k != nil && !k.newest().Deleted }
 

@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -113,7 +114,7 @@ func (s *soundness) key(key string, k *Key) bool {
 
 func (s *soundness) lease(key string, rec *leaseRecord) bool {
 	_, lock := PhaseOf(key)
-	s.must(lock || CheckKey(key) == "", "%q is no key", key)
+	s.must(lock || CheckKey(key) == "" || CheckLockKey(key) == "", "%q is no key", key)
 	generation, rev := uint64(0), uint64(0)
 	l := new(boardpb.Lease) // after the loop it is the newest state
 	for _, p := range rec.all() {
@@ -126,7 +127,9 @@ func (s *soundness) lease(key string, rec *leaseRecord) bool {
 			(!l.Cancelled || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED), "the steering of %q is not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}
-	s.bytes += leaseOverhead + pastOverhead*uint64(len(rec.past.versions))
+	s.bytes += leaseOverhead + lockKeyBytes(key) + pastOverhead*uint64(len(rec.past.versions))
+	s.must(l.LockFor == "" && !IsPathLock(key) || IsPathLock(key) && isHeld(l) && !l.Posted && len(rec.past.versions) == 0 &&
+		!strings.Contains(l.Owner+l.Loop, "\x00") && (l.LockFor == "" || CheckKey(l.LockFor) == ""), "the lock %q is not valid", key)
 	s.must((l.QueuePos > 0) == isReady(l) &&
 		l.QueuePos < s.b.head.nextQueuePos && !s.places[l.QueuePos], "%q has no place of its own in the queue", key)
 	s.must(!s.places[l.PostedPos], "%q has no place of its own in the queue", key)

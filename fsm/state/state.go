@@ -38,9 +38,10 @@ type State struct {
 	leases        pool[boardpb.Lease, *boardpb.Lease]
 	emitted       pool[boardpb.Event, *boardpb.Event]
 	answer        pool[pooledAnswer, *pooledAnswer]
-	recordSum     Sum      // of the cluster record but its time
-	served        []Served // waits that ended, to be told to whoever holds their calls
-	sum           Sum      // of all records and heads; the cluster record is added when the digest is taken
+	recordSum     Sum               // of the cluster record but its time
+	served        []Served          // waits that ended, to be told to whoever holds their calls
+	stirred       map[LockWait]bool // empty between two commands
+	sum           Sum               // of all records and heads; the cluster record is added when the digest is taken
 }
 
 type digestAt struct {

@@ -93,7 +93,7 @@ func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) 
 func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boardpb.NamespaceCounts {
 	c := new(boardpb.NamespaceCounts)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
-		if _, lock := PhaseOf(key); !lock && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED && matches(key) {
+		if !IsLock(key) && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED && matches(key) {
 			countStatus(c, l.status(), 1)
 			c.Entries++
 		}

@@ -258,7 +258,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.countForRules(old, l)
 	x.placeInQueue(l)
 	if old == nil {
-		x.head.liveBytes += leaseOverhead
+		x.head.liveBytes += leaseOverhead + lockKeyBytes(l.Key)
 	}
 	l.First = old == nil || old.First && old.Rev == l.Rev
 	if l.Rev == x.Rev() {

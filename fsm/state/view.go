@@ -43,6 +43,8 @@ type published struct {
 	said      *btree.Set[string]
 	neededBy  *btree.Set[string]
 	followers *btree.Set[string]
+	locks     *btree.Set[string]
+	sentBack  *btree.Set[string]
 	changes   eventLog
 	notes     eventLog
 	counts    []*boardpb.NamespaceCounts
@@ -87,6 +89,7 @@ func (b *board) publish(at uint64) *published {
 		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
 		authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
 		statuses: b.statuses.publish(), memory: b.memory, neededBy: b.neededBy.publish(), followers: b.followers.publish(),
+		locks: b.locks.publish(), sentBack: b.sentBack.publish(),
 	}
 }
 
@@ -245,12 +248,11 @@ func (b *Board) Lease(key string) *boardpb.Lease {
 
 func (b *Board) Leases(from string, each func(key string, l *boardpb.Lease) bool) {
 	b.LeasesAndLocks(from, func(key string, l *boardpb.Lease) bool {
-		_, lock := PhaseOf(key)
-		return lock || each(key, l)
+		return IsLock(key) || each(key, l)
 	})
 }
 
-// LeasesAndLocks walks the locks of phases too.
+// LeasesAndLocks walks the locks of phases and paths too.
 func (b *Board) LeasesAndLocks(from string, each func(key string, l *boardpb.Lease) bool) {
 	b.packedLeases(from, func(key string, l *packed) bool { return each(key, l.lease()) })
 }
@@ -261,7 +263,7 @@ func (b *Board) PeekLeases(from string, each func(key string, l *boardpb.Lease) 
 	b.packedLeases(from, peeking(each, false))
 }
 
-// PeekLeasesAndLocks walks the locks of phases too.
+// PeekLeasesAndLocks walks the locks of phases and paths too.
 func (b *Board) PeekLeasesAndLocks(from string, each func(key string, l *boardpb.Lease) bool) {
 	b.packedLeases(from, peeking(each, true))
 }
@@ -269,7 +271,7 @@ func (b *Board) PeekLeasesAndLocks(from string, each func(key string, l *boardpb
 func peeking(each func(key string, l *boardpb.Lease) bool, locks bool) func(string, *packed) bool {
 	l := new(boardpb.Lease)
 	return func(key string, p *packed) bool {
-		if _, lock := PhaseOf(key); lock && !locks {
+		if !locks && IsLock(key) {
 			return true
 		}
 		p.readLease(l)

@@ -47,6 +47,7 @@ type waitOrder struct {
 	keys  btree.Set[string] // key NUL number: of claims of keys
 	next  btree.Set[string] // number: of claims of whatever comes next
 	news  btree.Set[string] // number: of loops that wait for news
+	locks links             // by key, then number: of requests for locks on paths
 	loops map[string][]uint64
 	ids   map[string]uint64
 
@@ -87,6 +88,9 @@ func (s *State) followWait(b *board, w *boardpb.Wait, there bool) {
 	}
 	if w.Next != nil {
 		b.followPatternWait(w, there)
+	}
+	if w.Lock != nil {
+		s.followLockWait(b, w, there)
 	}
 	d := Deadline{w.UntilTMs, b.name, DeadlineWait, strconv.FormatUint(w.Number, 10)}
 	if there {
@@ -362,7 +366,7 @@ func (e *encoder) wait(board string, v *boardpb.Wait) Sum {
 // ofOneKind tells that a wait says what it is for.
 func ofOneKind(w *boardpb.Wait) bool {
 	kinds := 0
-	for _, there := range []bool{w.Claim != nil, w.Next != nil, w.Files != nil} {
+	for _, there := range []bool{w.Claim != nil, w.Next != nil, w.Files != nil, w.Lock != nil} {
 		if there {
 			kinds++
 		}

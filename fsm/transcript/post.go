@@ -37,12 +37,15 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 
 // post adds a message to a desk (SPEC TR-3).
 func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
-	m := &boardpb.Message{Parent: o.GetParent(), Author: authorOf(x.Command().Actor, o), Content: o.Content, Desk: state.DeskOf(o.Desk),
+	m := &boardpb.Message{Parent: o.GetParent(), Author: authorOf(x.Command().Actor, o), Content: board.AddressedContent(o), Desk: state.DeskOf(o.Desk),
 		Kind: max(o.Kind, chat), Supervises: leads(x.Command().Actor)}
 	if m.Parent > 0 {
 		parent := x.Message(m.Parent).GetMessage()
 		if parent == nil && x.RemovalOf(m.Parent) != nil {
 			return board.MissingMessage(x, m.Parent)
+		}
+		if o.OnParentsDesk {
+			m.Desk = parent.GetDesk()
 		}
 		if parent.GetDesk() != m.Desk || parent.GetKind() != chat {
 			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: board.FieldParent, Got: m.Parent}
@@ -55,7 +58,7 @@ func post(x *state.Txn, o *boardpb.Post) *boardpb.Result {
 	said := &boardpb.Posted{Message: m, Sidecar: o.Sidecar}
 	var uncounted uint64
 	if m.Kind == chat {
-		said.Sidecar, uncounted = resolve(x, m, o.Sidecar)
+		said.Sidecar, uncounted = resolve(x, m, o)
 	}
 	if r := checkRetractions(x, said); r != nil {
 		return r
@@ -101,12 +104,16 @@ func leads(a *boardpb.Actor) bool {
 }
 
 // resolve finds what a message says to a deliberation, and whom it names. The flags say which limits it exceeds.
-func resolve(x *state.Txn, m *boardpb.Message, given *boardpb.Sidecar) (_ *boardpb.Sidecar, uncounted uint64) {
+func resolve(x *state.Txn, m *boardpb.Message, o *boardpb.Post) (_ *boardpb.Sidecar, uncounted uint64) {
+	given, self := o.Sidecar, m.Author.Id
+	if slices.Contains(o.To, self) {
+		self = "" // several sessions may share the name
+	}
 	traces := tracesCiting(citeCap+1, m.Content, x.NextSequence())
 	if x.AtLevel(state.Level2) {
 		traces = retractFirstOnly(traces, m.Content, x.NextSequence())
 	}
-	mentions, cut := mentionsIn(m.Content, m.Author.Id, func(alias string) string {
+	mentions, cut := mentionsIn(m.Content, self, func(alias string) string {
 		if desk := state.DeskOf(alias); x.HasDesk(desk) {
 			return desk
 		}

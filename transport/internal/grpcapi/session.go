@@ -270,7 +270,7 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	}
 	call, cancel := context.WithTimeout(ctx, timeout)
 	c.calls[request.Id] = cancel
-	if service.WaitOf(request.GetApply().GetCommand()) > 0 {
+	if service.Held(request) {
 		c.waiting[request.Id] = true
 	}
 	c.running.Go(func() { c.handOver(ctx, c.answer(call, request)) })
@@ -286,7 +286,7 @@ func (c *session) handOver(ctx context.Context, answer *wirepb.SessionResponse) 
 
 func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.Result {
 	running, limit := c.inFlight()-len(c.waiting), c.PerSession
-	if service.WaitOf(request.GetApply().GetCommand()) > 0 {
+	if service.Held(request) {
 		running, limit = len(c.waiting), service.MaxHeld
 	}
 	switch {

@@ -57,6 +57,9 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 	if refused := checkPhaseWait(request); refused != nil {
 		return want, refused
 	}
+	if wait := WaitOf(request); wait < 0 || wait > state.MaxWaitMs {
+		return want, refusal.BadField("wait_ms", fmt.Sprintf("wait_ms is %d; it goes from 0 to %d", wait, state.MaxWaitMs), "wait less, and ask again")
+	}
 	cluster := request.GetBoards() != nil
 	switch {
 	case request.AtRev > 0 && !readsThePast(request):
@@ -154,6 +157,12 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 		return readActivity(b, q.Activity, answer)
 	case *wirepb.ReadRequest_Forecast:
 		return readForecast(b, q.Forecast, answer)
+	case *wirepb.ReadRequest_Locks:
+		return readLocks(b, q.Locks, answer)
+	case *wirepb.ReadRequest_Inbox:
+		return readInbox(b, actor, q.Inbox, answer)
+	case *wirepb.ReadRequest_News:
+		answer.Answer = &wirepb.ReadResponse_News{News: newsFor(b, actor, q.News).answer()}
 	case *wirepb.ReadRequest_Events:
 		return events(b, q.Events, answer)
 	case *wirepb.ReadRequest_Describe:
@@ -392,13 +401,14 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		}
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
-		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast:
+		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
+		*wirepb.ReadRequest_Locks:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE
 	case *wirepb.ReadRequest_Project, *wirepb.ReadRequest_Threads, *wirepb.ReadRequest_Standings, *wirepb.ReadRequest_Directory, *wirepb.ReadRequest_Bids,
 		*wirepb.ReadRequest_Delta, *wirepb.ReadRequest_Watermarks, *wirepb.ReadRequest_Citation, *wirepb.ReadRequest_Plan, *wirepb.ReadRequest_Archive,
-		*wirepb.ReadRequest_Desks:
+		*wirepb.ReadRequest_Desks, *wirepb.ReadRequest_Inbox:
 		return boardpb.Surface_SURFACE_TRANSCRIPT
 	case *wirepb.ReadRequest_Members:
 		return boardpb.Surface_SURFACE_FILE

@@ -21,10 +21,14 @@ import (
 // Read answers one query. The answer is a pure function of one View: a board at one rev,
 // which the answer names. A refusal is in its failure.
 func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
-	if refused := s.Enter(); refused != nil {
+	gate := s.inFlight
+	if query.WaitOf(request) > 0 {
+		gate = s.heldGate
+	}
+	if refused := s.enterAt(gate); refused != nil {
 		return s.FailedRead(refused)
 	}
-	defer s.inFlight.Leave()
+	defer gate.Leave()
 	want, refused := query.CheckRead(request)
 	if refused != nil {
 		return s.FailedRead(refused)
@@ -37,7 +41,7 @@ func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirep
 	if refused != nil {
 		return s.FailedRead(refused)
 	}
-	view = s.awaitPhase(ctx, n, actor, request, view)
+	view = s.holdRead(ctx, n, actor, request, s.awaitPhase(ctx, n, actor, request, view))
 	answer := s.ReadView(view, s.member.Leader(), actor, request)
 	matchBackupDigest(ctx, view, actor, answer.GetDescribe())
 	if answer.Failure == nil && request.GetBoards() == nil && s.Hooks.AfterRead != nil {

@@ -238,6 +238,10 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 		for _, row := range a.Project.Rows {
 			all = append(all, showingMessages(row.Message)...)
 		}
+	case *wirepb.ReadResponse_Inbox:
+		for _, row := range a.Inbox.Rows {
+			all = append(all, showingMessages(row.Message)...)
+		}
 	case *wirepb.ReadResponse_Citation:
 		if a.Citation.Row != nil {
 			all = append(all, showingMessages(a.Citation.Row.Message)...)

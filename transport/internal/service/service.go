@@ -37,6 +37,7 @@ type Service struct {
 	member   *member.Local
 	forward  leaderLink
 	Hooks    Hooks
+	Bells    Bells
 	metrics  *metrics.Metrics
 	logger   hclog.Logger
 	receipts *receipts
@@ -99,11 +100,13 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 }
 
 // Enter lets a call in while the server is open and not overrun.
-func (s *Service) Enter() *boardpb.Result {
+func (s *Service) Enter() *boardpb.Result { return s.enterAt(s.inFlight) }
+
+func (s *Service) enterAt(gate *limits.Gate) *boardpb.Result {
 	if refused := s.member.NotDraining(); refused != nil {
 		return refused
 	}
-	return s.inFlight.Enter()
+	return gate.Enter()
 }
 
 // Leave ends a call that enter let in.

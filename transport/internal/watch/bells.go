@@ -129,3 +129,9 @@ func (b *bells) look(v *state.View) (moved []*bell) {
 	}
 	return moved
 }
+
+// Listen gives a held read the bell that a watcher would get.
+func (s *Hub) Listen(board string, now *state.View) (moved func() <-chan struct{}, leave func()) {
+	bell := s.bells.enter(board, now)
+	return bell.changed, func() { s.bells.leave(board, bell) }
+}

@@ -1,0 +1,189 @@
+package board
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operation that locks paths.
+var lockPathsOp = newOp(operation[*boardpb.LockPaths]{level: state.Level3, role: writers, surface: leaseSurface, flags: needsLoop,
+	apply: lockPaths, recall: recallLock,
+	keys: func(o *boardpb.LockPaths) []string {
+		if o.GetForClaim() == nil {
+			return nil
+		}
+		return []string{o.ForClaim.Key}
+	},
+	checkWith: func(c *boardpb.Command, o *boardpb.LockPaths) *boardpb.Result {
+		if o.ForClaim != nil && o.DurationMs != nil {
+			return bad("duration_ms", "a lock for an item lasts as long as the item's lease, and takes no duration")
+		}
+		return firstBad(CheckLockPaths(o.Paths, 1, state.MaxLockPaths), checkDuration("duration_ms", o.DurationMs),
+			checkWait(c, o.WaitMs, state.MaxWaitMs), checkRef("for_claim", o.ForClaim))
+	}})
+
+// boundLockMs stands for the expiry of a lock that only its item's lease ends.
+const boundLockMs = 100 * 365 * 86_400_000
+
+// CheckLockPaths refuses a list that is too short or too long, or has a path that no lock can be on.
+func CheckLockPaths(paths []string, least, most int) *boardpb.Result {
+	if len(paths) < least || len(paths) > most {
+		return bad("paths", "%d paths; give %d to %d, or a directory that covers them", len(paths), least, most)
+	}
+	for i, path := range paths {
+		field := fmt.Sprintf("paths/%d", i)
+		if path == "" {
+			return bad(field, `it is empty; "." covers every path`)
+		}
+		if r := checkText(field, path, state.MaxLockPathBytes); r != nil {
+			return r
+		}
+	}
+	return nil
+}
+
+func lockPaths(x *state.Txn, o *boardpb.LockPaths) *boardpb.Result {
+	r := lockNow(x, o, endOfLine)
+	if o.WaitMs == 0 || r.Outcome != boardpb.Outcome_OUTCOME_HELD {
+		return r
+	}
+	if wouldDeadlock(x, o) {
+		r.Outcome, r.Field = boardpb.Outcome_OUTCOME_NOT_READY, boardpb.FieldDeadlock
+		return explainLock(r)
+	}
+	return explainLock(enqueue(x, &boardpb.Wait{Lock: o}, o.WaitMs, r))
+}
+
+// lockNow grants the paths, or answers why not. place is where the request stands in the line.
+func lockNow(x *state.Txn, o *boardpb.LockPaths, place uint64) *boardpb.Result {
+	if r := OtherFence(x, o.ForClaim); r != nil {
+		return r
+	}
+	keys := distinctLockKeys(o.Paths)
+	if obstacles := lockObstacles(x, keys, place, state.LocksNamed); len(obstacles) > 0 {
+		return explainLock(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_HELD, Locks: obstacles, Holder: obstacles[0].Holder, HolderLoop: obstacles[0].Loop})
+	}
+	if r := roomForLocks(x, keys); r != nil {
+		return r
+	}
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Renewed: true}
+	for _, key := range keys {
+		l, renewed := takeLock(x, key, o)
+		addGrantedLock(x, r, l, renewed)
+		r.Generation, r.Renewed = max(r.Generation, l.Generation), r.Renewed && renewed
+	}
+	return r
+}
+
+func distinctLockKeys(paths []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(state.LockKeys(paths), func(key string) bool {
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
+}
+
+// roomForLocks checks the limits before the first grant, because nobody discards what a waiting request has staged.
+func roomForLocks(x *state.Txn, keys []string) *boardpb.Result {
+	holds, bytes := x.Loop(x.Command().Loop).GetHolds(), uint64(0)
+	for _, key := range keys {
+		if x.Lease(key) == nil {
+			holds, bytes = holds+1, bytes+state.LockBytes(key)
+		}
+	}
+	switch {
+	case bytes == 0:
+		return nil
+	case holds > state.MaxLeases:
+		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_LEASES, Got: uint64(holds), Limit: state.MaxLeases}
+	}
+	return RoomFor(x, "", bytes)
+}
+
+// takeLock grants a key that nothing is in the way of, or renews it for the loop that holds it.
+func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease, renewed bool) {
+	me, item, duration := callerOf(x), o.ForClaim.GetKey(), cmp.Or(o.GetDurationMs(), state.DefaultLockMs)
+	if old := x.Lease(key); old != nil {
+		l, renewed = x.CloneLease(old), true
+		switch {
+		case old.LockFor == "": // whoever took it first counts on it beyond any item
+			l.ExpiresTMs = max(EffectiveExpiry(old, x.Loop(old.Loop)), x.T()+cmp.Or(o.GetDurationMs(), old.DurationMs))
+			l.DurationMs = max(old.DurationMs, o.GetDurationMs())
+		case old.LockFor != item: // it must now outlast either
+			l.LockFor, l.DurationMs, l.ExpiresTMs = "", duration, max(x.T()+duration, lockExpiry(x, old))
+		}
+	} else {
+		l = &boardpb.Lease{Key: key, State: held, Generation: x.LockGeneration(), Owner: me.principal, Loop: me.loop, Attempts: 1,
+			AcquiredTMs: x.T(), AcquiredWallMs: x.Wall(), DurationMs: duration, ExpiresTMs: x.T() + duration, Rev: x.Rev()}
+		if item != "" {
+			l.LockFor, l.DurationMs, l.ExpiresTMs = item, state.MaxLeaseMs, x.T()+boundLockMs
+		}
+		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_LOCK, Surface: boardpb.Surface_SURFACE_LOOP, Key: key, Generation: l.Generation, Reason: item})
+	}
+	l.HeartbeatTMs, l.LetGo, l.GrantSeq = x.T(), false, x.Command().Seq
+	x.PutLease(l)
+	return l, renewed
+}
+
+func addGrantedLock(x *state.Txn, r *boardpb.Result, l *boardpb.Lease, renewed bool) {
+	lock := describeLock(x, l)
+	lock.Renewed = renewed
+	r.Locks = append(r.Locks, lock)
+	if left := max(1, lock.ExpiresInMs); r.ExpiresInMs == 0 || left < r.ExpiresInMs {
+		r.ExpiresTMs, r.ExpiresInMs = x.T()+left, left
+	}
+}
+
+// lockRecords is a Txn or a Board.
+type lockRecords interface {
+	T() int64
+	Lease(key string) *boardpb.Lease
+	Loop(id string) *boardpb.Loop
+}
+
+// lockExpiry is when a lock ends unless it, or its item, is renewed.
+func lockExpiry(records lockRecords, l *boardpb.Lease) int64 {
+	if l.LockFor != "" {
+		if item := records.Lease(l.LockFor); item != nil {
+			l = item
+		}
+	}
+	return EffectiveExpiry(l, records.Loop(l.Loop))
+}
+
+func describeLock(records lockRecords, l *boardpb.Lease) *boardpb.PathLock {
+	path, _ := boardpb.LockPath(l.Key)
+	return &boardpb.PathLock{Path: path, Holder: l.Owner, Loop: l.Loop, Generation: l.Generation, Item: l.LockFor, SinceWallMs: l.AcquiredWallMs,
+		ExpiresInMs: max(0, lockExpiry(records, l)-records.T()), DurationMs: l.DurationMs}
+}
+
+// recallLock completes a repeated answer from the locks that there are now, since paths are too long to be kept.
+func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+	o := x.Command().GetLockPaths()
+	keys := distinctLockKeys(o.Paths)
+	switch {
+	case r.Code != boardpb.Code_CODE_UNSPECIFIED:
+		r.YourGeneration = o.ForClaim.GetGeneration()
+		describeLostLease(x, r)
+	case r.Outcome == boardpb.Outcome_OUTCOME_OK:
+		r.ExpiresTMs, r.ExpiresInMs = 0, 0
+		for _, key := range keys {
+			if l := x.Lease(key); l != nil && l.Owner == Caller(x) && l.Generation <= k.Generation {
+				addGrantedLock(x, r, l, r.Renewed || l.Generation < k.Generation)
+				continue
+			}
+			path, _ := boardpb.LockPath(key)
+			r.Locks = append(r.Locks, &boardpb.PathLock{Path: path, Holder: Caller(x), Generation: k.Generation, Ended: true})
+		}
+	case r.Outcome != boardpb.Outcome_OUTCOME_CANCELLED:
+		if r.Holder = k.Who; r.Outcome != boardpb.Outcome_OUTCOME_PENDING {
+			r.Locks = lockObstacles(x, keys, endOfLine, state.LocksNamed)
+		}
+		explainLock(r)
+	}
+}

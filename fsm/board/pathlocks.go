@@ -1,0 +1,109 @@
+package board
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// LockFilter says which locks on paths are wanted.
+type LockFilter struct {
+	Paths                    []string // those on, above or below these; none: all
+	Holder                   string
+	ExceptLoop, ExceptHolder string
+	Limit                    uint32
+	After                    string
+}
+
+// maxLockQueryPaths lets a commit hook ask about many files at once.
+const maxLockQueryPaths = 1024
+
+// PathLocks returns a page of locks in the order of their keys. The first page also has the requests that wait.
+func PathLocks(b *state.Board, f LockFilter) (locks, waiting []*boardpb.PathLock, next string, r *boardpb.Result) {
+	if r = CheckLockPaths(f.Paths, 0, maxLockQueryPaths); r != nil {
+		return nil, nil, "", Explain(r)
+	}
+	if f.After != "" && !state.IsPathLock(f.After) {
+		return nil, nil, "", checkAfter("it is none that an answer gave")
+	}
+	if len(f.Paths) == 0 {
+		f.Paths = []string{"."}
+	}
+	around := newLockRegion(state.LockKeys(f.Paths))
+	page, last := newPage(f.Limit, listDefault, listMax), ""
+	for _, key := range f.keysAround(b, around) {
+		if !page.fits(2 * len(key)) {
+			next = last
+			break
+		}
+		locks, last = append(locks, describeLock(b, b.Lease(key))), key
+	}
+	if f.After == "" {
+		waiting = f.waiting(b, around)
+	}
+	return locks, waiting, next, nil
+}
+
+// keysAround finds, in order, at least as many of the wanted keys as a page holds and one more, if there are so many.
+func (f LockFilter) keysAround(b *state.Board, around lockRegion) []string {
+	found := map[string]bool{}
+	add := func(l *boardpb.Lease) bool {
+		if l.Key > f.After && f.accepts(l.Owner, l.Loop) {
+			found[strings.Clone(l.Key)] = true
+		}
+		return true
+	}
+	for key := range around.above {
+		if l := b.Lease(key); l != nil {
+			add(l)
+		}
+	}
+	for key := range around.named {
+		if around.isBelowAnother(key) {
+			continue
+		}
+		before := len(found)
+		b.LocksBelow(key, f.After, func(l *boardpb.Lease) bool { return add(l) && len(found)-before <= listMax })
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+func (f LockFilter) accepts(holder, loop string) bool {
+	return (f.Holder == "" || holder == f.Holder) && holder != f.ExceptHolder && loop != f.ExceptLoop
+}
+
+func (f LockFilter) waiting(b *state.Board, around lockRegion) (rows []*boardpb.PathLock) {
+	b.Waits(func(w *boardpb.Wait) bool {
+		if w.Lock == nil || !f.accepts(state.Waiter(w), w.Loop) {
+			return true
+		}
+		for _, key := range distinctLockKeys(w.Lock.Paths) {
+			if len(rows) < listDefault && (around.above[key] || around.isBelowAnother(key)) {
+				rows = append(rows, describeLockWait(w, key))
+			}
+		}
+		return len(rows) < listDefault
+	})
+	return rows
+}
+
+// lockRegion is some keys, and the keys that cover them, which include themselves.
+type lockRegion struct{ named, above map[string]bool }
+
+func newLockRegion(keys []string) lockRegion {
+	r := lockRegion{map[string]bool{}, map[string]bool{}}
+	for _, key := range keys {
+		r.named[key] = true
+		for _, above := range state.LocksCovering(key) {
+			r.above[above] = true
+		}
+	}
+	return r
+}
+
+func (r lockRegion) isBelowAnother(key string) bool {
+	return slices.ContainsFunc(state.LocksCovering(key), func(above string) bool { return above != key && r.named[above] })
+}

@@ -1,0 +1,133 @@
+package board
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// constant: the operation that unlocks paths.
+var unlockPathsOp = newOp(operation[*boardpb.UnlockPaths]{level: state.Level3, role: writers, surface: leaseSurface, apply: unlockPaths,
+	check: func(o *boardpb.UnlockPaths) *boardpb.Result { return CheckLockPaths(o.Paths, 1, state.MaxLockPaths) },
+	recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
+		if recallTally(x, k, r); k.Outcome == boardpb.Outcome_OUTCOME_OK {
+			r.Next, r.Limit = k.Number, 0
+			r.Locks, _ = locksOfOthers(x, x.Command().GetUnlockPaths())
+		}
+	}})
+
+func unlockPaths(x *state.Txn, o *boardpb.UnlockPaths) *boardpb.Result {
+	if o.Force && !queueAdmins.allows(x.Command().Actor) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: queueAdmins.name}
+	}
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
+	keys := locksToEnd(x, o)
+	if len(keys) > state.MaxLeases {
+		keys, r.Next = keys[:state.MaxLeases], 1
+	}
+	for _, key := range keys {
+		l, cause := x.Lease(key), boardpb.EndedBy_ENDED_BY_RELEASED
+		if !mayUnlock(x, l) {
+			cause = boardpb.EndedBy_ENDED_BY_FORCED
+		} else if l.Loop != x.Command().Loop {
+			tell(x, l, cause) // another process of the same name still counts on it
+		}
+		endPathLock(x, l, cause)
+		lastLease(x, l.Loop)
+		r.Tally.Changed++
+	}
+	r.Locks, r.Tally.Forbidden = locksOfOthers(x, o)
+	return r
+}
+
+// mayUnlock tells whether a lock is the caller's: its loop's, or without a loop its name's.
+func mayUnlock(x *state.Txn, l *boardpb.Lease) bool {
+	me := callerOf(x)
+	return l.Owner == me.principal && (me.loop == "" || l.Loop == me.loop)
+}
+
+// locksToEnd lists the keys of the locks that a command ends, and one more if they do not fit.
+func locksToEnd(x *state.Txn, o *boardpb.UnlockPaths) (keys []string) {
+	named, seen := distinctLockKeys(o.Paths), map[string]bool{}
+	add := func(l *boardpb.Lease) bool {
+		if !seen[l.Key] && (o.Force || mayUnlock(x, l)) && (o.Generation == 0 || l.Generation <= o.Generation) {
+			seen[l.Key], keys = true, append(keys, l.Key)
+		}
+		return len(keys) <= state.MaxLeases
+	}
+	if !o.Force && o.Generation == 0 && slices.Contains(named, state.RootLock) { // without a walk through everybody's locks
+		x.LocksOf(add, slices.DeleteFunc([]string{Caller(x), x.Command().Loop}, func(s string) bool { return s == "" })...)
+		return keys
+	}
+	for _, key := range named {
+		if l := x.Lease(key); l != nil && !add(l) || o.Generation == 0 && !x.LocksBelow(key, add) {
+			break
+		}
+	}
+	return keys
+}
+
+// locksOfOthers finds the locks that still keep the caller from the paths of an unlock. To unlock "." means
+// "all of mine", which says nothing about others.
+func locksOfOthers(x *state.Txn, o *boardpb.UnlockPaths) (first []*boardpb.PathLock, count uint64) {
+	seen := map[string]bool{}
+	named := slices.DeleteFunc(distinctLockKeys(o.Paths), func(key string) bool { return key == state.RootLock })
+	eachOverlapping(x, named, func(l *boardpb.Lease) bool {
+		if !seen[l.Key] && !mayUnlock(x, l) {
+			if seen[l.Key] = true; len(first) < state.LocksNamed {
+				first = append(first, describeLock(x, l))
+			}
+		}
+		return len(seen) < state.MaxLeases
+	})
+	return first, uint64(len(seen))
+}
+
+func endPathLock(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) {
+	l = endLease(x, l, free, cause, "")
+	emitEnd(x, boardpb.Kind_KIND_UNLOCK, l, l.Previous[0])
+}
+
+// endLocksFor ends the locks that were taken for an item whose lease ends, and refuses the requests that wait for more.
+// lost tells that the holder did not end the lease itself.
+func endLocksFor(x *state.Txn, item *boardpb.Lease, lost bool) {
+	x.LocksOf(func(l *boardpb.Lease) bool {
+		if lost {
+			tell(x, l, boardpb.EndedBy_ENDED_BY_ITEM_ENDED)
+		}
+		endPathLock(x, l, boardpb.EndedBy_ENDED_BY_ITEM_ENDED)
+		return true
+	}, item.Owner, item.Loop, item.Key)
+	if !x.AnyLockAwaited() {
+		return
+	}
+	for _, w := range x.WaitsOf(item.Loop) {
+		if ref := w.Lock.GetForClaim(); ref.GetKey() == item.Key {
+			x.As(command(x, w), func() {
+				_, refused := fence(x, ref.Key, ref.Generation)
+				conclude(x, w, refused)
+			})
+		}
+	}
+}
+
+// checkHeldKey is checkKey for the operations that also take the key of a lock on a path.
+func checkHeldKey(key string) *boardpb.Result {
+	if state.IsPathLock(key) && state.CheckLockKey(key) == "" {
+		return nil
+	}
+	return checkKey(key)
+}
+
+// heldByCaller returns the caller's live lease of an item or of a path, or the refusal.
+func heldByCaller(x *state.Txn, key string, generation uint64) (*boardpb.Lease, *boardpb.Result) {
+	if !state.IsPathLock(key) {
+		if _, r := leasedSpace(x, key); r != nil {
+			return nil, r
+		}
+	} else if x.Lease(key) == nil { // an ended lock leaves no record to compare with
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NO_LEASE, Key: key, YourGeneration: generation}
+	}
+	return fence(x, key, generation)
+}

@@ -1,0 +1,174 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// An inbox stores nothing: it is one more order of the messages. Its read position, and that of the news, are
+// watermarks of two participants that no name can be, with the reader's name in the place of the desk.
+
+const (
+	inboxReader = "@inbox"
+	newsReader  = "@news"
+
+	questionOrder = "?" // messages to a person that nobody has answered
+)
+
+func inboxOrder(name string) string { return "@" + name + "\x00" }
+
+// Answers tells whether a reply comes from somebody else than its parent. A person may use an agent's name.
+func Answers(reply, parent *boardpb.Message) bool {
+	r, p := reply.GetAuthor(), parent.GetAuthor()
+	return parent != nil && reply.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT &&
+		(r.GetId() != p.GetId() || r.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && (r.GetKind() != p.GetKind() || reply.Loop != parent.Loop))
+}
+
+// Reaches tells whether a reply goes to the inbox of its parent's author, which it also does between two sessions of one name.
+func Reaches(reply, parent *boardpb.Message) bool {
+	return Answers(reply, parent) || parent != nil && reply.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT && reply.Loop != "" && parent.Loop != "" && reply.Loop != parent.Loop
+}
+
+// inboxPlaces lists where a message stands in inboxes and among the questions. An archived one stands nowhere.
+func (b *board) inboxPlaces(p *boardpb.Posted) (places []string) {
+	m := p.Message
+	if p.Archived != nil {
+		return nil
+	}
+	for _, mention := range p.Sidecar.GetMentions() {
+		if mention.Name != "" {
+			places = append(places, placeIn(inboxOrder(mention.Name), m.Sequence))
+		}
+		if mention.Name == boardpb.Human && m.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_PERSON {
+			places = append(places, placeIn(questionOrder, m.Sequence))
+		}
+	}
+	if parent := b.parentOf(m); Reaches(m, parent) {
+		places = append(places, placeIn(inboxOrder(parent.Author.GetId()), m.Sequence))
+	}
+	return places
+}
+
+func (b *board) parentOf(m *boardpb.Message) *boardpb.Message {
+	if m.Parent == 0 {
+		return nil
+	}
+	return b.message(m.Parent).GetMessage()
+}
+
+// deliver puts a new message into its inboxes, and closes the question that it answers.
+func (b *board) deliver(p *boardpb.Posted) {
+	for _, place := range b.inboxPlaces(p) {
+		b.said.Insert(place)
+	}
+	if Answers(p.Message, b.parentOf(p.Message)) {
+		b.said.Delete(placeIn(questionOrder, p.Message.Parent))
+	}
+}
+
+// withdrawArchived takes the messages that this Txn archives out of the inboxes. It runs while their parents are still there.
+func (x *Txn) withdrawArchived() {
+	for _, ch := range messageTable.staged(x).list {
+		if old, known := messageTable.on(x.b).get(ch.key); known {
+			for _, place := range x.b.inboxPlaces(old) {
+				x.b.said.Delete(place)
+			}
+			x.b.talked = nil
+		}
+	}
+}
+
+// Inbox calls each for the messages to a name that stand behind one, the oldest first.
+func (b *Board) Inbox(name string, after uint64, each func(*boardpb.Posted) bool) {
+	b.forward(inboxOrder(name), after, each)
+}
+
+// InboxNewestFirst is Inbox from the other end.
+func (b *Board) InboxNewestFirst(name string, each func(*boardpb.Posted) bool) {
+	b.back(inboxOrder(name), 0, each)
+}
+
+// Questions is Inbox for the messages to a person that nobody has answered or taken back.
+func (b *Board) Questions(after uint64, each func(*boardpb.Posted) bool) {
+	b.forward(questionOrder, after, func(p *boardpb.Posted) bool { return b.SupersededBy(p.Message.Sequence) > 0 || each(p) })
+}
+
+// RepliesAfter is Inbox for the replies to one message.
+func (b *Board) RepliesAfter(to, after uint64, each func(*boardpb.Posted) bool) {
+	b.forward(replyOrder(to), after, each)
+}
+
+func (b *Board) forward(order string, after uint64, each func(*boardpb.Posted) bool) {
+	ascendNumbers(b.said, order, min(after, most)+1, func(n uint64) bool {
+		p := b.Message(n)
+		return p == nil || each(p)
+	})
+}
+
+// ReadPositions are how far a name has read its inbox, as a message, and its news, as a rev.
+func (b *Board) ReadPositions(name string) (message, rev uint64) {
+	marks := watermarkTable.in(b.published)
+	inbox, _ := marks.get(watermarkKey(inboxReader, name, 0), b.at)
+	news, _ := marks.get(watermarkKey(newsReader, name, 0), b.at)
+	return inbox.GetSequence(), news.GetVersion()
+}
+
+// ReadPositionBytes is the room that MarkRead needs for positions that a name does not have yet.
+func (x *Txn) ReadPositionBytes(name string, message, rev uint64) (bytes uint64) {
+	if message > 0 && x.Watermark(inboxReader, name, 0) == nil {
+		bytes += WatermarkBytes
+	}
+	if rev > 0 && x.Watermark(newsReader, name, 0) == nil {
+		bytes += WatermarkBytes
+	}
+	return bytes
+}
+
+// MarkRead moves a name's read positions forward. Sessions make up names all the time, so the board keeps only
+// the newest positions of the news. A name that has lost its position hears old news again, and misses none.
+func (x *Txn) MarkRead(name string, message, rev uint64) {
+	if message > x.Watermark(inboxReader, name, 0).GetSequence() {
+		x.PutWatermark(&boardpb.Watermark{Principal: inboxReader, Desk: name, Sequence: message})
+	}
+	old := x.Watermark(newsReader, name, 0)
+	if rev <= old.GetVersion() {
+		return
+	}
+	if old == nil {
+		if all := x.Watermarks(newsReader); len(all) >= MaxNewsPositions {
+			x.DropWatermark(slices.MinFunc(all, func(a, b *boardpb.Watermark) int { return cmp.Compare(a.Version, b.Version) }))
+		}
+	}
+	x.PutWatermark(&boardpb.Watermark{Principal: newsReader, Desk: name, Version: rev})
+}
+
+// followSentBack keeps the order in which results were sent back to each worker.
+func (b *board) followSentBack(key string, old, l *boardpb.Retried) {
+	if old.GetRev() == l.GetRev() {
+		return
+	}
+	if old.GetRev() > 0 {
+		b.sentBack.remove(old.Worker, revKey(old.Rev, key))
+	}
+	if l.GetRev() > 0 {
+		b.sentBack.add(l.Worker, revKey(l.Rev, key))
+	}
+}
+
+// SentBack calls each for the items whose results were sent back to a worker after a rev, and are not done again.
+func (b *Board) SentBack(worker string, afterRev uint64, each func(key string) bool) {
+	if b.sentBack == nil {
+		return
+	}
+	b.sentBack.Ascend(worker+"\x00"+revKey(min(afterRev, most)+1, ""), func(pair string) bool {
+		place, mine := strings.CutPrefix(pair, worker+"\x00")
+		if !mine {
+			return false
+		}
+		_, key := splitRevKey(place)
+		return each(key)
+	})
+}

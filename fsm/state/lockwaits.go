@@ -1,0 +1,101 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Requests for locks wait as claims do. A commit notes which of them it may have let through, and the machine
+// then tries each in a commit of its own, so that a grant is always judged against committed locks.
+
+// LockWait names a waiting request for locks.
+type LockWait struct {
+	Board  string
+	Number uint64
+}
+
+func (s *State) followLockWait(b *board, w *boardpb.Wait, there bool) {
+	for _, key := range LockKeys(w.Lock.Paths) {
+		if there {
+			b.wanted.locks.add(key, numberKey(w.Number))
+		} else {
+			b.wanted.locks.remove(key, numberKey(w.Number))
+			s.stirLocks(b, key) // those behind it in the line
+		}
+	}
+}
+
+// lockWaitsAround calls each for the waits that name a key on, above or below a key, until it answers false.
+// A wait comes once for each such key.
+func (b *board) lockWaitsAround(key string, each func(wanted string, number uint64) bool) {
+	if b.wanted.locks.pairs.Len() == 0 {
+		return
+	}
+	going := true
+	visit := func(wanted, number string) bool {
+		n, _ := splitRevKey(number)
+		going = each(wanted, n)
+		return going
+	}
+	for _, above := range LocksCovering(key) {
+		if eachPair(&b.wanted.locks.pairs, above+"\x00", visit); !going {
+			return
+		}
+	}
+	eachPair(&b.wanted.locks.pairs, belowLock(key), func(wanted, number string) bool { return wanted == key || visit(wanted, number) })
+}
+
+// LockWaitsAround calls each for the requests that wait for a key on, above or below a key, until it answers false.
+func (x *Txn) LockWaitsAround(key string, each func(wanted string, w *boardpb.Wait) bool) {
+	x.b.lockWaitsAround(key, func(wanted string, number uint64) bool {
+		w := x.Wait(number)
+		return w == nil || each(wanted, w)
+	})
+}
+
+// AnyLockAwaited tells whether a request for locks waited before this Txn.
+func (x *Txn) AnyLockAwaited() bool { return x.b.wanted.locks.pairs.Len() > 0 }
+
+func (s *State) stirLocks(b *board, key string) {
+	b.lockWaitsAround(key, func(_ string, number uint64) bool {
+		s.stir(b, number)
+		return true
+	})
+}
+
+func (s *State) stir(b *board, number uint64) {
+	if s.stirred == nil {
+		s.stirred = map[LockWait]bool{}
+	}
+	s.stirred[LockWait{b.name, number}] = true
+}
+
+// lockChanged notes the waits that a committed lock may let through. l is nil if it has ended.
+func (s *State) lockChanged(b *board, key string, old, l *boardpb.Lease) {
+	if l == nil {
+		s.stirLocks(b, key)
+	} else if old == nil { // a holder need not stand in line
+		for _, number := range b.wanted.loops[l.Loop] {
+			s.stir(b, number)
+		}
+	}
+}
+
+// TakeStirredLockWaits returns the waits that commits may have let through, in the order of the line, and forgets them.
+// Some may be over, or be of another kind.
+func (s *State) TakeStirredLockWaits() []LockWait {
+	if s.stirred == nil {
+		return nil
+	}
+	waits := slices.SortedFunc(maps.Keys(s.stirred), func(a, b LockWait) int {
+		return cmp.Or(cmp.Compare(a.Board, b.Board), cmp.Compare(a.Number, b.Number))
+	})
+	s.stirred = nil
+	return waits
+}
+
+// StirLockWait has a waiting request tried again after this commit.
+func (x *Txn) StirLockWait(number uint64) { x.s.stir(x.b, number) }

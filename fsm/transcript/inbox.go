@@ -1,0 +1,90 @@
+package transcript
+
+import (
+	"fmt"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+const (
+	inboxDefault = 20
+	inboxMost    = 200
+	inboxBytes   = 256 << 10
+
+	// CountedMost is where counts of unread messages and other news stop.
+	CountedMost = 1000
+)
+
+// InboxQuery chooses the messages to a name, the answers to one message, or the open questions to a person.
+type InboxQuery struct {
+	Name      string
+	After     *uint64 // nil: the name's read position, or the start of the answers or questions
+	Limit     uint32
+	AnswersTo uint64
+	Questions bool
+	Loop      string // leave out what this loop sent
+}
+
+// Check refuses a query that asks for what the board cannot have.
+func (q InboxQuery) Check(b *state.Board) *boardpb.Result {
+	refuse := func(field, message, hint string) *boardpb.Result {
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: field + ": " + message, Hint: hint}
+	}
+	switch why := state.CheckName(q.Name); {
+	case q.AnswersTo > 0 && q.Questions:
+		return refuse("questions", "it does not go with answers_to", "ask for one of the two")
+	case q.AnswersTo > 0 && b.Message(q.AnswersTo) == nil:
+		return board.Explain(&boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: state.MessageKey(q.AnswersTo)})
+	case why != "" && why != "is reserved": // a node's certificate has a reserved name, and may get replies
+		return refuse("name", fmt.Sprintf("%.64q: %s", q.Name, why), "give the name of an agent")
+	}
+	return nil
+}
+
+// Each calls each for the chosen messages, the oldest first.
+func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
+	var after uint64
+	if q.After != nil {
+		after = *q.After
+	} else if q.AnswersTo == 0 && !q.Questions {
+		after, _ = b.ReadPositions(q.Name)
+	}
+	others := func(p *boardpb.Posted) bool { return q.Loop != "" && p.Message.Loop == q.Loop || each(p) }
+	switch {
+	case q.Questions:
+		b.Questions(after, others)
+	case q.AnswersTo > 0:
+		asked := b.Message(q.AnswersTo).GetMessage()
+		b.RepliesAfter(q.AnswersTo, after, func(p *boardpb.Posted) bool { return !state.Reaches(p.Message, asked) || others(p) })
+	default:
+		b.Inbox(q.Name, after, others)
+	}
+}
+
+// Inbox returns a page of the chosen messages, and how many are behind it.
+func Inbox(b *state.Board, q InboxQuery) (rows []Row, more uint32) {
+	limit, bytes := inboxDefault, 0
+	if q.Limit > 0 {
+		limit = int(min(q.Limit, inboxMost))
+	}
+	q.Each(b, func(p *boardpb.Posted) bool {
+		if len(rows) < limit && bytes < inboxBytes {
+			rows, bytes = append(rows, rowOf(b, p)), bytes+int(state.MessageBytes(p))
+		} else {
+			more++
+		}
+		return more < CountedMost
+	})
+	return rows, more
+}
+
+// Unread counts the messages behind a name's read position.
+func Unread(b *state.Board, name string) (n uint32) {
+	InboxQuery{Name: name}.Each(b, func(*boardpb.Posted) bool {
+		n++
+		return n < CountedMost
+	})
+	return n
+}

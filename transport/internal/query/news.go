@@ -1,0 +1,111 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/fsm/transcript"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	newsNamed    = 20 // results and keys of the plan
+	sendersNamed = 5
+)
+
+// news is what one caller should hear of. It follows from records and not from events, so it costs the same
+// however much has happened since the caller last asked.
+type news struct {
+	b                      *state.Board
+	name, loop             string
+	afterMessage, afterRev uint64
+	wholeBoard             bool // the caller's credential is not limited to some keys
+}
+
+func newsFor(b *state.Board, actor *boardpb.Actor, q *wirepb.NewsQuery) news {
+	n := news{b: b, name: state.Principal(actor), loop: q.Loop, wholeBoard: board.Admit(b.Cluster(), actor, board.Reach{Board: b.Name(), Whole: true}) == nil}
+	n.afterMessage, n.afterRev = b.ReadPositions(n.name)
+	if q.AfterMessage != nil {
+		n.afterMessage = *q.AfterMessage
+	}
+	if q.AfterRev != nil {
+		n.afterRev = *q.AfterRev
+	}
+	return n
+}
+
+func (n news) answer() *wirepb.NewsAnswer {
+	out := &wirepb.NewsAnswer{Fresh: n.isFresh(), Lost: n.lost(), AfterRev: n.afterRev, AfterMessage: n.afterMessage}
+	if !n.wholeBoard {
+		return out
+	}
+	transcript.InboxQuery{Name: n.name, After: &n.afterMessage, Loop: n.loop}.Each(n.b, func(p *boardpb.Posted) bool {
+		if from := p.Message.Author.GetId(); len(out.Senders) < sendersNamed && !slices.Contains(out.Senders, from) {
+			out.Senders = append(out.Senders, from)
+		}
+		out.Unread++
+		return out.Unread < transcript.CountedMost
+	})
+	n.b.SentBack(n.name, n.afterRev, func(key string) bool {
+		if len(out.SentBack) < newsNamed {
+			out.SentBack = append(out.SentBack, &wirepb.SentBack{Key: key, By: n.b.Lease(key).GetRetried().GetBy()})
+		} else {
+			out.MoreSentBack++
+		}
+		return out.MoreSentBack < transcript.CountedMost
+	})
+	n.planChanges(func(e *boardpb.Entry) bool {
+		if len(out.Plan) < newsNamed {
+			out.Plan = append(out.Plan, &wirepb.PlanChange{Key: e.Key, Version: e.Version, Author: e.Author, Deleted: e.Deleted})
+		} else {
+			out.MorePlan++
+		}
+		return true
+	})
+	return out
+}
+
+func (n news) isFresh() bool {
+	fresh := len(n.lost()) > 0
+	if fresh || !n.wholeBoard {
+		return fresh
+	}
+	n.b.InboxNewestFirst(n.name, func(p *boardpb.Posted) bool {
+		m := p.Message
+		isNew := m.Rev > n.afterRev && m.Sequence > n.afterMessage
+		fresh = isNew && (n.loop == "" || m.Loop != n.loop)
+		return isNew && !fresh
+	})
+	n.b.SentBack(n.name, n.afterRev, func(string) bool { fresh = true; return false })
+	n.planChanges(func(*boardpb.Entry) bool { fresh = true; return false })
+	return fresh
+}
+
+func (n news) lost() (lost []*boardpb.Ended) {
+	if l := n.b.Loop(n.loop); l.GetPrincipal() == n.name {
+		for _, e := range l.GetUntold() {
+			if e.Rev > n.afterRev {
+				lost = append(lost, e)
+			}
+		}
+	}
+	return lost
+}
+
+// planChanges calls each for the newest version of the keys that say what the team is to do, if another name wrote it lately.
+func (n news) planChanges(each func(*boardpb.Entry) bool) {
+	going := true
+	visit := func(k *state.Key) bool {
+		if k != nil && k.NewestRev() > n.afterRev {
+			e := k.Newest()
+			going = e.Author == n.name || each(e)
+		}
+		return going
+	}
+	if visit(n.b.Key("objective")) && visit(n.b.Key("plan")) {
+		n.b.Keys("plan/", func(key string, k *state.Key) bool { return strings.HasPrefix(key, "plan/") && visit(k) })
+	}
+}

@@ -1,0 +1,65 @@
+package query
+
+import (
+	"cmp"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/fsm/transcript"
+	wirepb "raftboard/transport/pb"
+)
+
+func readLocks(b *state.Board, q *wirepb.LocksQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	locks, waiting, next, refused := board.PathLocks(b, board.LockFilter{Paths: q.Paths, Holder: q.Holder, ExceptLoop: q.ExceptLoop,
+		ExceptHolder: q.ExceptHolder, Limit: q.Limit, After: q.After})
+	if refused == nil {
+		answer.Answer = &wirepb.ReadResponse_Locks{Locks: &wirepb.LocksAnswer{Locks: locks, Waiting: waiting, Next: next}}
+	}
+	return refused
+}
+
+func inboxQuery(actor *boardpb.Actor, q *wirepb.InboxQuery) transcript.InboxQuery {
+	return transcript.InboxQuery{Name: cmp.Or(q.Name, state.Principal(actor)), After: q.After, Limit: q.Limit, AnswersTo: q.AnswersTo,
+		Questions: q.Questions, Loop: q.Loop}
+}
+
+func readInbox(b *state.Board, actor *boardpb.Actor, request *wirepb.InboxQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	q := inboxQuery(actor, request)
+	if refused := q.Check(b); refused != nil {
+		return refused
+	}
+	rows, more := transcript.Inbox(b, q)
+	out := &wirepb.InboxAnswer{More: more}
+	out.ReadThrough, _ = b.ReadPositions(q.Name)
+	for _, row := range rows {
+		one := projected(row)
+		one.Sidecar = row.Posted.Sidecar
+		out.Rows = append(out.Rows, one)
+	}
+	answer.Answer = &wirepb.ReadResponse_Inbox{Inbox: out}
+	return nil
+}
+
+// WaitOf is how long a node may hold a read of an inbox or of news.
+func WaitOf(request *wirepb.ReadRequest) int64 {
+	return request.GetInbox().GetWaitMs() + request.GetNews().GetWaitMs()
+}
+
+// WorthAnswering tells whether a held read has something to say in a View, be it a refusal. It runs for every
+// waiting agent whenever the board moves, so it counts nothing.
+func WorthAnswering(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) (worth bool) {
+	b, refused := BoardOf(view, request.Board, request.Incarnation)
+	if refused != nil || MayRead(view, actor, request) != nil || board.Has(b.Settings(), surfaceOf(request)) != nil {
+		return true
+	}
+	if q := request.GetNews(); q != nil {
+		return newsFor(b, actor, q).isFresh()
+	}
+	q := inboxQuery(actor, request.GetInbox())
+	q.Each(b, func(*boardpb.Posted) bool {
+		worth = true
+		return false
+	})
+	return worth || q.Check(b) != nil
+}

@@ -1,0 +1,55 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/node"
+	"raftboard/transport/internal/query"
+	wirepb "raftboard/transport/pb"
+)
+
+// Bells tell when a board has moved. Keepalives and ticks do not ring them.
+type Bells interface {
+	// Listen returns a function whose channel is closed at the board's next move, and one that ends the listening.
+	Listen(board string, now *state.View) (moved func() <-chan struct{}, leave func())
+}
+
+// Held tells whether a call may wait at the node. Such calls take no place among those in flight.
+func Held(request *wirepb.SessionRequest) bool {
+	return WaitOf(request.GetApply().GetCommand()) > 0 || query.WaitOf(request.GetRead()) > 0
+}
+
+// holdRead waits until a read of an inbox or of news has something to say, by what this node applies.
+// It ends early if the call's time is up or the node is stopping, and the caller then asks again.
+func (s *Service) holdRead(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest, view *state.View) *state.View {
+	wait := time.Duration(query.WaitOf(request)) * time.Millisecond
+	if wait == 0 {
+		return view
+	}
+	if deadline, set := ctx.Deadline(); set {
+		wait = min(wait, time.Until(deadline)-answerEarly)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	moved, leave := s.Bells.Listen(request.Board, view)
+	defer leave()
+	for {
+		next := moved()
+		if newest := n.View(); newest.Applied() > view.Applied() {
+			view = newest
+		}
+		if query.WorthAnswering(view, actor, request) {
+			return view
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return view
+		case <-s.member.Draining:
+			return view
+		}
+	}
+}
