@@ -1,5 +1,5 @@
 // Package insight answers the reads that explain a queue to a person: previews of values, failures by reason,
-// the graph around an item, the workers, a time series and the time that is left.
+// the graph around an item, the workers, a time series, the time that is left, and who is there.
 //
 // Everything here is derived from a published board and changes nothing, so it needs no feature level.
 // Dashboards poll these reads. Each answer is bounded, and each walk uses an index or stops at its time window.

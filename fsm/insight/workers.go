@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -103,7 +104,7 @@ func (s selection) isAwaitedBy(w *boardpb.Wait) bool {
 // seenInLoop notes the last command or keepalive of a loop. Those leave no event.
 func (w *Worker) seenInLoop(b *state.Board, id string) {
 	if l := b.Loop(id); l != nil {
-		w.LastSeenWallMs = max(w.LastSeenWallMs, b.Wall()-(b.T()-max(l.LastTMs, l.RenewedTMs)))
+		w.LastSeenWallMs = max(w.LastSeenWallMs, board.LastCallWallMs(b, l))
 	}
 }
 

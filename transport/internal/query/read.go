@@ -157,6 +157,8 @@ func Answer(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, a
 		return readActivity(b, q.Activity, answer)
 	case *wirepb.ReadRequest_Forecast:
 		return readForecast(b, q.Forecast, answer)
+	case *wirepb.ReadRequest_Who:
+		answer.Answer = &wirepb.ReadResponse_Who{Who: readWho(b, q.Who)}
 	case *wirepb.ReadRequest_Locks:
 		return readLocks(b, q.Locks, answer)
 	case *wirepb.ReadRequest_Inbox:
