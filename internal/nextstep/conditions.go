@@ -31,6 +31,11 @@ func verb(names ...string) condition {
 
 func ofPhase(r refusal) bool { return strings.HasPrefix(r.Key, "phase:") }
 
+// ofPathLock is true of a refusal that concerns locks on paths. The gateway names the field lock where nothing else would tell.
+func ofPathLock(r refusal) bool {
+	return len(r.Locks) > 0 || r.Field == "lock" || strings.HasPrefix(r.Key, boardpb.LockPrefix)
+}
+
 func ofFile(r refusal) bool {
 	return strings.HasPrefix(r.Key, "file:") || strings.HasPrefix(r.Key, "/shared_memory")
 }

@@ -82,6 +82,16 @@ var rules = []rule{
 	{after: "wrong_state", when: field(boardpb.FieldCancelled, "if_generation"), step: "look"},
 	{after: "too_large", when: field("rules"), step: "make_room"},
 
+	// Locks on paths.
+	{after: "not_ready", when: field(boardpb.FieldDeadlock), step: "unlock",
+		http: "give your paths back with POST /locks/release, and then lock all that you need in one request"},
+	{after: "held", when: field("unlock"), step: "leave_it",
+		http: `ask $holder for them with POST /inbox; an orchestrator or operator can end them with "force":true`},
+	{after: "held timeout", when: ofPathLock, step: "wait",
+		http: "wait in line with wait_ms, or work on something else first; GET /locks shows who holds what"},
+	{after: lostLease + " not_holder", when: ofPathLock, step: "lock",
+		http: "stop changing these paths; release what is left of the lock, and take them again with POST /locks"},
+
 	// Locks and claims.
 	{after: "held", when: func(r refusal) bool { return r.RetryAfterMs > 0 }, step: "retry",
 		say: "try again in $seconds s", tool: waitAWhile},

@@ -129,10 +129,11 @@ func listClaims(q *request, in *struct {
 	return o, nil
 }
 
-// claimJSON adds the handle to the caller's own leases, so that one that lost it can go on.
+// claimJSON adds the handle to the caller's own leases, so that one that lost it can go on. The locks of phases
+// and paths, whose keys have a colon, have none.
 func (q *request) claimJSON(row *wirepb.LeaseRow) jsonform.Object {
 	o, l, me := jsonform.Lease(row), row.Lease, q.caller.Actor
-	if l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == cmp.Or(me.GetActingFor(), me.GetPrincipal()) && !strings.HasPrefix(l.Key, "phase:") {
+	if l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == cmp.Or(me.GetActingFor(), me.GetPrincipal()) && !strings.Contains(l.Key, ":") {
 		o.Add("lease", lease.HandleOf(q.board, l).String())
 	}
 	return o

@@ -31,8 +31,13 @@ func (r *reply) leaseRoute(action string) string {
 
 // joinLine starts a waiting claim whose answer nobody reads.
 func (c *session) joinLine(key, agent string) (hangUp func()) {
+	return c.waitAt("claims", claimWaiting, key, agent)
+}
+
+// waitAt posts a request that waits, and whose answer nobody reads.
+func (c *session) waitAt(route, body, key, agent string) (hangUp func()) {
 	ctx, cancel := context.WithCancel(c.t.Context())
-	req, _ := http.NewRequestWithContext(ctx, "POST", c.URL(c.node)+"/v1/boards/default/claims", strings.NewReader(claimWaiting))
+	req, _ := http.NewRequestWithContext(ctx, "POST", c.URL(c.node)+"/v1/boards/default/"+route, strings.NewReader(body))
 	for name, value := range map[string]string{"Idempotency-Key": key, "Raftboard-Agent": agent} {
 		if value != "" {
 			req.Header.Set(name, value)

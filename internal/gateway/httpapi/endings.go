@@ -12,14 +12,23 @@ import (
 
 // listEnded is a read. It uses POST because a URL has no room for many handles.
 func listEnded(q *request, in *struct {
-	Leases []string `json:"leases" required:"true" doc:"Handles of your claims."`
+	Leases []string `json:"leases" required:"true" doc:"Handles of your claims and locks."`
 }) (jsonform.Object, error) {
 	type grant struct {
 		key        string
 		generation uint64
 	}
 	handles, loops := map[grant]lease.Handle{}, map[string]bool{}
+	var locks []lease.LockHandle
 	for _, text := range in.Leases {
+		if lease.IsLockHandle(text) {
+			h, err := lease.ParseLock(text)
+			if err != nil {
+				return nil, err
+			}
+			locks, loops[h.Loop] = append(locks, h), true
+			continue
+		}
 		h, err := lease.Parse(text)
 		if err != nil {
 			return nil, err
@@ -31,6 +40,11 @@ func listEnded(q *request, in *struct {
 	for _, e := range endings {
 		if h, asked := handles[grant{e.Key, e.Generation}]; asked && h.Incarnation == q.board.Incarnation() {
 			ended = append(ended, append(jsonform.Obj("lease", h.String()), jsonform.Ended([]*boardpb.Ended{e})[0]...))
+		}
+		for _, h := range locks {
+			if h.Incarnation == q.board.Incarnation() && h.Names(e.Key, e.Generation) {
+				ended = append(ended, append(jsonform.Obj("lease", h.String()), jsonform.Ended([]*boardpb.Ended{e})[0]...))
+			}
 		}
 	}
 	return jsonform.Obj("rev", q.board.Rev(), "ended", ended), err

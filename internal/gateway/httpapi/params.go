@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"time"
 
 	"raftboard/client"
@@ -72,6 +73,25 @@ func (q *request) withLoop(in inLoop, use func(*client.Loop) error) error {
 		return needsLoop()
 	}
 	return q.loops.With(q.r.Context(), q.who(in), use)
+}
+
+// readersLoop returns the id of the loop that a read is about, or "" if the caller names none or may have none.
+func (q *request) readersLoop(in inLoop) (id string, err error) {
+	if in.Loop != "" || !q.hasLoop(in) {
+		return in.Loop, nil
+	}
+	err = q.withLoop(in, func(l *client.Loop) error {
+		id = l.ID()
+		status, _, err := q.board.LoopStatus(q.ctx, id, client.ReadOptions{})
+		if status.GetLoop().GetState() == boardpb.LoopState_LOOP_STATE_ENDED { // only a write would be refused for that
+			return refuse(&boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: id})
+		}
+		return err
+	})
+	if errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrStopping) { // observers and closed boards have no loops
+		return "", nil
+	}
+	return id, err
 }
 
 // do sends one command, within the request's loop if it names one.

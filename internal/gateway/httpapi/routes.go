@@ -13,6 +13,7 @@ func (a *api) groups() []group {
 		claimRoutes(),
 		queueRoutes(),
 		loopRoutes(),
+		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(),
 		searchRoutes(), insightRoutes(),

@@ -41,8 +41,13 @@ func (r Request) check() error {
 		return badRequest("key", "a claim needs exactly one of key, keys and next", "name a key, a list of keys, or a pattern such as claims/* in next")
 	case r.Takeover && r.Next != "":
 		return badRequest("takeover", "next grants only items that nobody holds", "name the key to take over")
-	case r.WaitMs < 0 || r.WaitMs > client.MaxWait.Milliseconds():
-		return badRequest("wait_ms", fmt.Sprintf("%d is not between 0 and %d", r.WaitMs, client.MaxWait.Milliseconds()), "wait less, and then ask again")
+	}
+	return checkWait(r.WaitMs)
+}
+
+func checkWait(ms int64) error {
+	if ms < 0 || ms > client.MaxWait.Milliseconds() {
+		return badRequest("wait_ms", fmt.Sprintf("%d is not between 0 and %d", ms, client.MaxWait.Milliseconds()), "wait less, and then ask again")
 	}
 	return nil
 }
@@ -57,12 +62,17 @@ func (ls *Loops) Claim(ctx context.Context, who Caller, req Request) (grants []G
 	if err := req.check(); err != nil {
 		return nil, nil, err
 	}
+	return ls.acquire(ctx, who, req, nil)
+}
+
+// acquire runs a claim in the caller's loop, or in a private one. With lock it asks for those paths instead of keys.
+func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boardpb.LockPaths) (grants []Grant, res *boardpb.Result, err error) {
 	until := time.Now().Add(time.Duration(req.WaitMs) * time.Millisecond)
 	private := who.Loop == "" && who.Agent == ""
 	under := func(loop string, opened bool) (empty bool, err error) {
-		c := &claim{Request: req, loops: ls, who: who, board: who.board(), loop: loop, private: private, until: until, admitted: opened}
+		c := &claim{Request: req, lock: lock, loops: ls, who: who, board: who.board(), loop: loop, private: private, until: until, admitted: opened}
 		grants, res, err = c.run(ctx)
-		return err == nil && len(grants) == 0 && !c.unsettled, err
+		return err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK && !c.unsettled, err
 	}
 	if private {
 		err = ls.withPrivate(ctx, who, under)
@@ -85,6 +95,8 @@ type claim struct {
 	private bool
 	until   time.Time // the end of the wait
 
+	lock *boardpb.LockPaths // is sent in place of Request, if it is set
+
 	completion *boardpb.Complete // carries the claim in place of Request, if it is set
 	completed  *boardpb.Result   // its answer, once it was accepted
 
@@ -100,11 +112,15 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 	if c.key = c.who.Key; c.key == "" || planted.Bug("M43") { // the bug: a retry is a new claim
 		c.key, releaseKey = c.who.Client.ReserveKey()
 	}
-	if c.WaitMs > 0 {
+	if c.WaitMs > 0 && c.lock == nil {
 		c.confirmMs = confirmWithin.Milliseconds()
 	}
 	if res, err = c.decide(ctx); res.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
-		grants, err = c.accept(ctx, res)
+		if c.lock != nil {
+			err = c.acceptLocks(ctx, res)
+		} else {
+			grants, err = c.accept(ctx, res)
+		}
 	}
 	if err == nil || !c.unsettled {
 		releaseKey()
@@ -122,10 +138,17 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 	pause(cleanUp, cleanUpWait)
 	if transient(err) || refusalOf(err) == nil { // the last step's "nothing was done" is not true of the claim
 		err = &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN,
-			Message: "the claim was interrupted, because this node is stopping, is overloaded or cannot reach a leader",
+			Message: "the " + c.verb() + " was interrupted, because this node is stopping, is overloaded or cannot reach a leader",
 			Hint:    "send it again to any node, with the same idempotency key if it had one"}}
 	}
 	return nil, nil, err
+}
+
+func (c *claim) verb() string {
+	if c.lock != nil {
+		return "lock"
+	}
+	return "claim"
 }
 
 func transient(err error) bool {
@@ -175,7 +198,7 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 			}
 			if left.Outcome == boardpb.Outcome_OUTCOME_CANCELLED || left.Outcome == boardpb.Outcome_OUTCOME_PENDING {
 				return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Key: res.Key, Holder: res.Holder, Rev: left.Rev,
-					Message: "nothing was granted within the wait", Hint: "claim again"}, nil
+					Message: "nothing was granted within the wait", Hint: c.verb() + " again"}, nil
 			}
 		}
 		if !pause(ctx, 4*shortestPause-time.Since(sent)) { // a node that is stopping answers at once
@@ -198,6 +221,9 @@ func (c *claim) ask(ctx context.Context) (*boardpb.Result, error) {
 func (c *claim) sendCurrent(ctx context.Context) (*boardpb.Result, error) {
 	if c.completion != nil {
 		return c.sendCompletion(ctx)
+	}
+	if c.lock != nil {
+		return c.send(ctx, c.loop, c.key, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: c.lock}})
 	}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: c.Key, Keys: c.Keys, Takeover: c.Takeover,
 		DurationMs: c.TTLMs, WaitMs: c.WaitMs, ConfirmMs: c.confirmMs, MaxAttempts: c.MaxAttempts, TimeLimitMs: c.TimeLimitMs}}}
@@ -240,6 +266,10 @@ func (c *claim) abandon(ctx context.Context, granted *boardpb.Result) {
 	}
 	if granted == nil {
 		granted, _ = c.ask(ctx)
+	}
+	if c.lock != nil {
+		c.giveBackLocks(ctx, granted)
+		return
 	}
 	if granted.GetReplayed() && len(c.Keys) > 0 && !c.private {
 		return // this replay does not say which of the keys the loop held before

@@ -35,8 +35,13 @@ func (h Handle) String() string {
 	name := fmt.Sprintf("%s.%d.", strings.ReplaceAll(h.Key, "/", "~"), h.Generation)
 	// Ids that no board has issued give a handle that Parse refuses.
 	ids, _ := hex.DecodeString(strings.TrimPrefix(h.Incarnation, "b-") + strings.TrimPrefix(h.Loop, "l-"))
-	sum := crc32.ChecksumIEEE(append([]byte(name), ids...))
-	return name + idEncoding.EncodeToString(binary.BigEndian.AppendUint16(ids, uint16(sum)))
+	return sealed(name, ids)
+}
+
+// sealed appends data to a name, with a checksum of both.
+func sealed(name string, data []byte) string {
+	sum := crc32.ChecksumIEEE(append([]byte(name), data...))
+	return name + idEncoding.EncodeToString(binary.BigEndian.AppendUint16(data, uint16(sum)))
 }
 
 // Parse reads what String wrote. Its error is a *client.Error with the code bad_request.

@@ -1,0 +1,148 @@
+package httpapi
+
+import (
+	"cmp"
+	"slices"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func inboxRoutes() group {
+	return group{name: "team", about: "Messages by name, questions to a person, news, and who is there.", routes: []route{
+		{method: "POST", path: onBoard + "/inbox", id: "sendMessage", summary: "Send a message to some names, or reply to one",
+			handler: handle(sendMessage), answer: "outcome message:int rev:int replayed?:bool absent?:[string]"},
+		{method: "GET", path: onBoard + "/inbox", id: "readInbox", summary: "Read or wait for your unread messages; this marks none as read",
+			handler: handle(readInbox), answer: "Inbox"},
+		{method: "POST", path: onBoard + "/inbox/read", id: "markRead", summary: "Mark your messages or your news as read",
+			handler: handle(markRead), answer: "Result"},
+		{method: "GET", path: onBoard + "/questions", id: "listQuestions", summary: "Read or wait for the messages to human that nobody has answered",
+			handler: handle(listQuestions), answer: "Inbox"},
+		{method: "GET", path: onBoard + "/news", id: "getNews", summary: "Read or wait for what you should hear of",
+			handler: handle(getNews), answer: `rev:int fresh:bool unread:int senders:[string] lost:[Ended] sent_back:[SentBack] plan:[PlanChange]
+				more_sent_back?:int more_plan?:int after_rev:int after_message:int`},
+		{method: "GET", path: onBoard + "/who", id: "listAgents", summary: "List who is on the board, and what each one does",
+			handler: handle(listAgents), answer: "rev:int agents:[Agent] total:int"},
+	}, shapes: shapes{
+		"Inbox":      "rev:int messages:[Letter] more:int read_through:int",
+		"Letter":     "message:int from to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
+		"SentBack":   "key by",
+		"PlanChange": "key version:int author deleted?:bool",
+		"Agent": `name status items:[string] held:int paths:[string] locks:int waits_for:[string] waits_for_paths:[string] unread:int
+			sessions:int question?:int last_seen?:time`,
+	}}
+}
+
+func sendMessage(q *request, in *struct {
+	To      oneOrMore `json:"to" doc:"Up to 50 names. The name human reaches a person. A reply needs none."`
+	Text    string    `json:"text" required:"true" doc:"At most 64 KiB. Everybody on the board can read it."`
+	ReplyTo uint64    `json:"reply_to" doc:"The number of the message that this one answers. Its author gets it too."`
+	Person  bool      `json:"person" doc:"A person wrote it."`
+	inLoop
+}) (_ jsonform.Object, err error) {
+	letter := client.Letter{To: in.To, Text: in.Text, ReplyTo: in.ReplyTo, Person: in.Person}
+	var res *boardpb.Result
+	if q.hasLoop(in.inLoop) {
+		err = q.withLoop(in.inLoop, func(l *client.Loop) (err error) {
+			res, err = l.Send(q.ctx, letter)
+			return err
+		})
+	} else {
+		res, err = q.board.Send(q.ctx, letter)
+	}
+	if _, err := written(res, err); err != nil {
+		return nil, err
+	}
+	o := jsonform.Sent(res)
+	o.AddSet("absent", q.absent(in.To))
+	return o, nil
+}
+
+// absent lists the recipients that have left, or that the board does not know, as after a typing mistake. The message
+// is sent by now, so a read that fails costs only this warning.
+func (q *request) absent(names []string) (absent []string) {
+	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return name == client.Human })
+	if len(names) == 0 {
+		return nil
+	}
+	who, _, err := q.board.Who(q.r.Context(), maxPageSize, client.ReadOptions{})
+	if err != nil || who.Total > uint64(len(who.Rows)) {
+		return nil
+	}
+	for _, name := range names {
+		if i := slices.IndexFunc(who.Rows, func(row *wirepb.WhoRow) bool { return row.Name == name }); i >= 0 {
+			if who.Rows[i].Status == "gone" {
+				absent = append(absent, name)
+			}
+		} else if inbox, _, err := q.board.Inbox(q.r.Context(), client.InboxOptions{Name: name, Limit: 1}); err == nil && inbox.ReadThrough == 0 {
+			absent = append(absent, name) // a script that only reads its inbox has no loop, but it has a read position
+		}
+	}
+	return absent
+}
+
+// letterPage is embedded in the input of the routes that read messages.
+type letterPage struct {
+	After  *uint64 `query:"after" doc:"Begin behind this message. An inbox begins behind its read position by default."`
+	Limit  uint32  `query:"limit" doc:"The default is 20, and the most 200."`
+	WaitMs *millis `query:"wait_ms" doc:"How long to wait if there is no message; at most 600,000."`
+}
+
+func (in letterPage) read(q *request, opts client.InboxOptions) (_ jsonform.Object, err error) {
+	opts.After, opts.Limit = in.After, in.Limit
+	if opts.Wait, err = waitTime(in.WaitMs, 0); err != nil {
+		return nil, err
+	}
+	got, read, err := q.board.Inbox(q.ctx, opts)
+	return jsonform.Inbox(read.Rev, got), err
+}
+
+func readInbox(q *request, in *struct {
+	letterPage
+	Name      string `query:"name" doc:"Whose inbox to read. The default is yours."`
+	AnswersTo uint64 `query:"answers_to" doc:"Instead, read what others have answered to this message."`
+	Loop      string `query:"loop" doc:"Leave out what this loop sent, for agents that share a name."`
+}) (jsonform.Object, error) {
+	return in.read(q, client.InboxOptions{Name: in.Name, AnswersTo: in.AnswersTo, Loop: in.Loop})
+}
+
+func listQuestions(q *request, in *letterPage) (jsonform.Object, error) {
+	return in.read(q, client.InboxOptions{Questions: true})
+}
+
+func markRead(q *request, in *struct {
+	Through    *uint64 `json:"through" doc:"The last message that you have handled. Earlier ones count as read too."`
+	ThroughRev *uint64 `json:"through_rev" doc:"The rev of the news that you have handled."`
+}) (jsonform.Object, error) {
+	if in.Through == nil && in.ThroughRev == nil {
+		return nil, badRequest("through", "name a message in through, or the rev of the news in through_rev", "nothing would be marked as read")
+	}
+	return written(q.board.MarkRead(q.ctx, *cmp.Or(in.Through, new(uint64)), *cmp.Or(in.ThroughRev, new(uint64))))
+}
+
+func getNews(q *request, in *struct {
+	AfterRev     *uint64 `query:"after_rev" doc:"The rev of your last answer. The default is your read position."`
+	AfterMessage *uint64 `query:"after_message" doc:"Count the messages behind this one as unread. The default is your read position."`
+	WaitMs       *millis `query:"wait_ms" doc:"How long to wait for fresh news; at most 600,000."`
+	inLoop
+}) (_ jsonform.Object, err error) {
+	opts := client.NewsOptions{AfterRev: in.AfterRev, AfterMessage: in.AfterMessage}
+	if opts.Wait, err = waitTime(in.WaitMs, 0); err != nil {
+		return nil, err
+	}
+	if opts.Loop, err = q.readersLoop(in.inLoop); err != nil {
+		return nil, err
+	}
+	got, read, err := q.board.News(q.ctx, opts)
+	return jsonform.News(read.Rev, got), err
+}
+
+func listAgents(q *request, in *struct {
+	Limit uint32 `query:"limit" doc:"The default is 200, and the most 1000."`
+	reading
+}) (jsonform.Object, error) {
+	got, read, err := q.board.Who(q.ctx, in.Limit, q.readOptions(in.reading))
+	return jsonform.Who(read.Rev, got), err
+}
