@@ -42,7 +42,7 @@ func (b *builds) server(tagged, other bool) (string, error) {
 
 // sim is the test binary of the driver on virtual time.
 func (b *builds) sim(tagged bool) (string, error) {
-	name, args := "sim", []string{"test", "-c"}
+	name, args := "sim", []string{"test", "-c", "-vet=off"}
 	if tagged {
 		name, args = name+"-tagged", append(args, "-tags", tag)
 	}

@@ -37,6 +37,8 @@ func TestACommandLineThatMakesNoSenseIsNoVerdict(t *testing.T) {
 		"a run of no time":          {[]string{"run", "--time", "1s"}, "at least 5s"},
 		"a fault sim does not have": {[]string{"run", "--nemesis", "cpu"}, "use --driver netns"},
 		"no such column":            {[]string{"matrix", "--columns", "N99"}, "there are N0"},
+		"a workload twice":          {[]string{"run", "--workload", "locks,work,locks"}, "none twice"},
+		"no jobs":                   {[]string{"run", "--jobs", "0"}, "--jobs 0"},
 		"no such row":               {[]string{"matrix", "--workloads", "nonsense"}, "there are register"},
 		"a cell of the night":       {[]string{"matrix", "--workloads", "soak"}, "--nightly"},
 		"no time at all":            {[]string{"run", "--time", "0"}, "--time 0s"},
@@ -64,7 +66,7 @@ func TestACommandLineThatMakesNoSenseIsNoVerdict(t *testing.T) {
 func TestTheListNamesEveryWorkloadAndEveryNemesis(t *testing.T) {
 	status, out, _ := faults("list")
 	for _, word := range []string{"register", "append", "txn", "lease", "work", "retry", "feed", "stale-reads", "operations", "soak", "author",
-		"files", "transcript", "partition", "bridge", "one-way", "flap", "slow", "replay", "kill", "pause", "power", "disk", "corrupt", "clock", "members",
+		"files", "transcript", "locks", "partition", "bridge", "one-way", "flap", "slow", "replay", "kill", "pause", "power", "disk", "corrupt", "clock", "members",
 		"compaction", "cpu", "failpoint"} {
 		if !strings.Contains(out, "\n"+word) {
 			t.Errorf("status %d: %s is not listed in\n%s", status, word, out)

@@ -124,6 +124,8 @@ func (f *matrixFlags) run(cmd *cobra.Command) error {
 		fmt.Fprintln(progress, text)
 	}
 	show := showLines(cmd.OutOrStdout(), f.output)
+	b := &builds{ctx: cmd.Context(), progress: progress}
+	defer b.remove()
 	var outcomes []suite.Outcome
 	began, worst, unrun := time.Now(), check.VALID, 0
 	var interrupted error
@@ -134,7 +136,7 @@ func (f *matrixFlags) run(cmd *cobra.Command) error {
 		}
 		slice := plans[:min(len(plans), cmp.Or(f.slice(), 1))]
 		plans = plans[len(slice):]
-		err := runAll(cmd.Context(), progress, slice, f.dir, false, func(o suite.Outcome) {
+		err := runAll(cmd.Context(), b, slice, 1, f.dir, false, func(o suite.Outcome) {
 			worst, outcomes = suite.Worst(worst, o.Verdict), append(outcomes, o)
 			show(o)
 		})

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,19 +20,20 @@ import (
 
 func runCommand() *cobra.Command {
 	var plan suite.Plan
-	var seeds int
+	var workloads []string
+	var seeds, jobs int
 	var output, dir string
-	c := &cobra.Command{Use: "run", Short: "Run one workload under nemeses, and judge it", Args: cobra.NoArgs,
+	c := &cobra.Command{Use: "run", Short: "Run workloads under nemeses, and judge them", Args: cobra.NoArgs,
 		Example: "  faults run --driver sim --workload work --nemesis kill,pause --seed 7\n" +
 			"  faults run --driver netns --workload append --nemesis power --time 60s -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := errors.Join(checkOutput(output), checkZeros(cmd, "time", "rate", "seeds")); err != nil {
+			if err := errors.Join(checkOutput(output), checkZeros(cmd, "time", "rate", "seeds", "jobs")); err != nil {
 				return err
 			}
 			if len(plan.Nemeses) == 0 {
 				return errors.New("--nemesis is empty: none is the control without faults")
 			}
-			plan, err := plan.Complete()
+			plans, err := plansOf(plan, workloads, seeds)
 			if err != nil {
 				return err
 			}
@@ -39,16 +42,12 @@ func runCommand() *cobra.Command {
 				return err
 			}
 			defer done()
-			var plans []suite.Plan
-			for i := range seeds {
-				p := plan
-				p.Seed += uint64(i)
-				plans = append(plans, p)
-			}
+			b := &builds{ctx: cmd.Context(), progress: cmd.ErrOrStderr()}
+			defer b.remove()
 			show := showLines(cmd.OutOrStdout(), output)
 			worst := check.VALID
 			began := time.Now()
-			err = runAll(cmd.Context(), cmd.ErrOrStderr(), plans, dir, true, func(o suite.Outcome) {
+			err = runAll(cmd.Context(), b, plans, jobs, dir, true, func(o suite.Outcome) {
 				worst = suite.Worst(worst, o.Verdict)
 				show(o)
 			})
@@ -64,13 +63,14 @@ func runCommand() *cobra.Command {
 		}}
 	f := c.Flags()
 	f.StringVar(&plan.Driver, "driver", suite.Sim, "sim (virtual time) or netns (real processes; needs root)")
-	f.StringVar(&plan.Workload, "workload", "register", "see list")
+	f.StringSliceVar(&workloads, "workload", []string{"register"}, "see list; each of several gets its own runs")
 	f.StringSliceVar(&plan.Nemeses, "nemesis", []string{"none"}, "see list; several are composed")
 	f.IntVar(&plan.Nodes, "nodes", 3, "3 or 5")
 	f.DurationVar(&plan.Time, "time", 0, "from the first operation to the heal (10s on sim, 60s on netns)")
 	f.IntVar(&plan.Rate, "rate", 0, "operations per second of all clients (50 on sim, 200 on netns)")
 	f.Uint64Var(&plan.Seed, "seed", 1, "of what clients and nemeses choose")
 	f.IntVar(&seeds, "seeds", 1, "so many runs, with this seed and those that follow")
+	f.IntVar(&jobs, "jobs", 1, "runs at the same time on netns, each with its own cluster (sim uses every core)")
 	f.StringVar(&plan.Mutant, "mutant", "", "plant this bug, see list bugs")
 	f.StringVar(&plan.Fault, "fault", "", "what every node does at named points, see list points: NAME:WHEN:DO, WHEN 3, 3+ or %3, DO panic, sleep=200ms, eio, short or hit")
 	f.BoolVar(&plan.Tagged, "tagged", false, "nodes built with failpoints and without a planted bug")
@@ -79,6 +79,24 @@ func runCommand() *cobra.Command {
 	f.StringVar(&plan.Auth, "auth", "off", "token: the nodes check credentials, and each client brings one (with --tls); off: clients state their names")
 	addOutput(c, &output, &dir)
 	return c
+}
+
+// plansOf lists a run for each workload and seed.
+func plansOf(plan suite.Plan, workloads []string, seeds int) (plans []suite.Plan, err error) {
+	if len(workloads) == 0 || len(slices.Compact(slices.Sorted(slices.Values(workloads)))) < len(workloads) {
+		return nil, fmt.Errorf("--workload %q: name at least one, and none twice", strings.Join(workloads, ","))
+	}
+	for _, plan.Workload = range workloads {
+		p, err := plan.Complete()
+		if err != nil {
+			return nil, err
+		}
+		for range seeds {
+			plans = append(plans, p)
+			p.Seed++
+		}
+	}
+	return plans, nil
 }
 
 const logStoreUsage = "of the nodes on netns: boltdb or wal (as they choose)"
@@ -118,11 +136,9 @@ func outputDir(dir string) (_ string, done func(), err error) {
 	return dir, func() { os.Remove(dir) }, err
 }
 
-// runAll runs plans, those of the driver on virtual time together, and tells each outcome as
-// soon as there is one. keepAll keeps the histories of runs that are VALID as well.
-func runAll(ctx context.Context, progress io.Writer, plans []suite.Plan, dir string, keepAll bool, each func(suite.Outcome)) error {
-	b := &builds{ctx: ctx, progress: progress}
-	defer b.remove()
+// runAll runs plans, those on virtual time together and the others jobs at a time, and tells each
+// outcome as soon as there is one. keepAll keeps the histories of runs that are VALID as well.
+func runAll(ctx context.Context, b *builds, plans []suite.Plan, jobs int, dir string, keepAll bool, each func(suite.Outcome)) error {
 	var virtual []suite.Plan
 	var err error
 	version := sourceVersion(ctx)
@@ -137,13 +153,27 @@ func runAll(ctx context.Context, progress io.Writer, plans []suite.Plan, dir str
 	if len(virtual) > 0 {
 		err = runSim(ctx, b, virtual, dir, keepAll, each)
 	}
+	var running sync.WaitGroup
+	var telling sync.Mutex
+	slots := make(chan struct{}, jobs)
 	for _, p := range plans {
-		if p.Driver == suite.Netns && ctx.Err() == nil {
-			if o := runNetns(ctx, b, p, dir, keepAll); ctx.Err() == nil {
+		if p.Driver != suite.Netns {
+			continue
+		}
+		if slots <- struct{}{}; ctx.Err() != nil {
+			break
+		}
+		running.Go(func() {
+			defer func() { <-slots }()
+			o := runNetns(ctx, b, p, dir, keepAll)
+			telling.Lock()
+			defer telling.Unlock()
+			if ctx.Err() == nil {
 				each(o) // one that was interrupted has no verdict
 			}
-		}
+		})
 	}
+	running.Wait()
 	if ctx.Err() != nil {
 		return interruptedIn(dir)
 	}
