@@ -51,7 +51,12 @@ func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP
 	if len(done) == 0 && op.Outcome == history.OK && repeated != nil {
 		done = append(done, repeated)
 	}
-	if op.Args.Wait > 0 {
+	if op.Kind == history.Lock {
+		done = append(done, a.servedTo[op.CallID()]...)
+		if len(done) == 0 && op.Result.Renewed && slices.ContainsFunc(records, beginsToWait) {
+			return nil // its loop got the paths by another request meanwhile, and a renewal leaves no event
+		}
+	} else if op.Args.Wait > 0 {
 		done = confirmed(op, slices.Clone(a.servedTo[op.CallID()]), done)
 	}
 	if op.Kind == history.FileView {

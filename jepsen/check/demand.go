@@ -63,6 +63,9 @@ func Demanded(run history.Run) Demand {
 		}
 	case "transcript":
 		d.Kinds = []history.Kind{history.Say, history.Project, history.Standings, history.Delta, history.CommitDelta}
+	case "locks":
+		d.Kinds = []history.Kind{history.Lock, history.ForceUnlock, history.Send, history.Inbox, history.MarkRead}
+		d.States = []State{LockServed, LockCovered, LockForced, LockExpired, LockItemCompleted, LockItemCancelled, LockItemExpired}
 	}
 	for _, nemesis := range strings.Split(run.Nemesis, ",") {
 		d.Faults = append(d.Faults, faultsOf(nemesis))

@@ -29,6 +29,8 @@
 //	Stale      reads show the present, or say what they show (H1, H2, H3)
 //	Files      shared files by a second account of their lines, and of who has seen them (E1 to E5)
 //	Transcript what was said, once and in order, and how topics stand by the plain text (U1 to U6)
+//	Inboxes    each message reaches its inboxes once and in order (U7)
+//	Locks      locks on paths, with a second notion of which paths overlap (K1 to K6)
 //	Sometimes  what the run really met (G7)
 //	Harness    the harness recorded everything, by the clock of the nodes (G7)
 //

@@ -241,7 +241,7 @@ func leavesOne(r *history.Applied, op any, res *boardpb.Result) []must {
 	case *boardpb.Command_Fail, *boardpb.TxnOp_Fail:
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_FAIL}, res.Generation
 	case *boardpb.Command_Release, *boardpb.TxnOp_Release:
-		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_RELEASE}, res.Generation
+		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_RELEASE, boardpb.Kind_KIND_UNLOCK}, res.Generation
 	case *boardpb.Command_Reopen:
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_REOPEN}, res.Generation
 	case *boardpb.Command_Unpark:
@@ -265,6 +265,8 @@ func ofTime(e *boardpb.Event) bool {
 	switch e.Kind {
 	case boardpb.Kind_KIND_FAIL:
 		return e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT
+	case boardpb.Kind_KIND_UNLOCK: // K4 holds the end of a lock to that of its item
+		return e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED || e.Cause == boardpb.EndedBy_ENDED_BY_ITEM_ENDED
 	case boardpb.Kind_KIND_LEASE_EXPIRED, boardpb.Kind_KIND_PARK, boardpb.Kind_KIND_LOOP_END, boardpb.Kind_KIND_BOARD_CREATE,
 		boardpb.Kind_KIND_BOARD_SET, boardpb.Kind_KIND_COMPACTION:
 		return true

@@ -280,6 +280,11 @@ func (acc *account) loopClosed(c *boardpb.Command, o *boardpb.LoopClose) {
 
 // lease follows one accepted operation on a key, alone or in a txn.
 func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
+	if keyed, is := op.(interface{ GetKey() string }); is {
+		if _, isLock := pathOfKey(keyed.GetKey()); isLock {
+			return // Locks keeps the account of paths
+		}
+	}
 	switch o := op.(type) {
 	case *boardpb.Claim:
 		for i, key := range o.Keys {

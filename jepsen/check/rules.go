@@ -1,5 +1,7 @@
 package check
 
+import "slices"
+
 // Rule is what a code demands, in one line, for who meets it in a finding.
 type Rule struct {
 	Code  string `json:"code"`
@@ -9,8 +11,8 @@ type Rule struct {
 // Rules lists all codes. The letter is a subject: G the nodes and the run as a whole, D digests,
 // R registers and single answers, S repeats, A appended lists, T transactions, L leases, Q
 // queued work, F feeds, H reads that are stale or fresh, E shared files that are edited, U what was
-// uttered on desks, B members, I authors.
-func Rules() []Rule { return append(boardRules(), mediumRules()...) }
+// uttered on desks, B members, I authors, K locks on paths.
+func Rules() []Rule { return slices.Concat(boardRules(), mediumRules(), lockRules()) }
 
 func boardRules() []Rule {
 	return []Rule{
@@ -109,6 +111,19 @@ func mediumRules() []Rule {
 		{"U4", "topics stand as the plain messages say"},
 		{"U5", "a delta shows what its reader did not yet accept, and no more"},
 		{"U6", "no read of a desk is older than what was acknowledged before it began"},
+		{"U7", "an acknowledged message reaches each of its inboxes in order, and repeats only until it is marked as read"},
+	}
+}
+
+// lockRules are those of locks on paths.
+func lockRules() []Rule {
+	return []Rule{
+		{"K1", "two loops never hold overlapping paths"},
+		{"K2", "a request gets all of its paths in one commit, or none"},
+		{"K3", "a lock's generation is above that of every earlier lock on an overlapping path"},
+		{"K4", "a lock for an item ends in the commit that ends the item's lease"},
+		{"K5", "two clients believe that they hold overlapping paths only if one was paused, or an operator took its lock or its item"},
+		{"K6", "no path is held or awaited at the end"},
 	}
 }
 

@@ -52,7 +52,7 @@ func (o *Order) findServed(h *history.History) {
 		}
 		claim := waiting[id]
 		if claim == nil || during == nil || placeOf(during).compare(placeOf(claim)) < 0 ||
-			e.Kind != boardpb.Kind_KIND_CLAIM && e.Kind != boardpb.Kind_KIND_RECLAIM {
+			e.Kind != boardpb.Kind_KIND_CLAIM && e.Kind != boardpb.Kind_KIND_RECLAIM && e.Kind != boardpb.Kind_KIND_LOCK {
 			continue
 		}
 		delete(waiting, id)
@@ -89,6 +89,9 @@ func grantOf(claim, during *history.Applied, e *boardpb.Event) *history.Applied 
 	grant.Command = claim.Command
 	grant.Result = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: e.Key, Generation: e.Generation, Rev: e.Rev,
 		DurationMs: max(claim.Command.GetClaim().GetDurationMs(), claim.Command.GetClaimNext().GetDurationMs())}
+	if e.Kind == boardpb.Kind_KIND_LOCK {
+		grant.Result.Key = "" // the answer lists its paths instead
+	}
 	if e.Kind == boardpb.Kind_KIND_RECLAIM {
 		grant.Result.Previous = []*boardpb.Previous{{Generation: e.PriorGeneration, EndedBy: boardpb.EndedBy_ENDED_BY_EXPIRED}}
 	}
@@ -112,7 +115,7 @@ func (o *Order) concludes(claim, repeat *history.Applied) bool {
 	grants, got := o.servedTo[claim.Command.CallId], repeat.Result
 	i := slices.IndexFunc(grants, func(g *history.Applied) bool { return g.Command == claim.Command })
 	if i < 0 {
-		return got.Outcome != boardpb.Outcome_OUTCOME_OK
+		return got.Outcome != boardpb.Outcome_OUTCOME_OK || got.Renewed && claim.Command.GetLockPaths() != nil
 	}
 	grant := grants[i].Result
 	return got.Outcome == grant.Outcome && got.Key == grant.Key && got.Generation == grant.Generation && got.Rev == grant.Rev

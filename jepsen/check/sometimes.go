@@ -40,7 +40,14 @@ const (
 func Sometimes(h *history.History, a *Order) map[State]int {
 	n, _ := Claims(h.Run.Board, a)
 	n[LongOwnedList] = longOwnedLists(h.Run.Board, a)
+	if h.Run.Load() == "locks" {
+		met, _ := Locks(h, a)
+		maps.Copy(n, met)
+	}
 	for _, g := range a.allServed() {
+		if g.Command.GetLockPaths() != nil {
+			continue
+		}
 		if n[Served]++; len(g.Result.Previous) > 0 {
 			n[Reclaim]++
 		}

@@ -88,6 +88,8 @@ func (e *evidence) ofWorkload() []Finding {
 		return Files(e.History, e.order)
 	case "transcript":
 		return Transcript(e.History, e.order)
+	case "locks":
+		return e.locks()
 	}
 	return []Finding{invalid("no checker knows the workload %q", e.Run.Workload)}
 }

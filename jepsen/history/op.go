@@ -63,12 +63,21 @@ const (
 	Standings   Kind = "standings" // of the topics of a desk
 	Delta       Kind = "delta"     // what the caller was not yet shown of a desk
 	CommitDelta Kind = "commit_delta"
+
+	Lock        Kind = "lock" // of paths
+	Unlock      Kind = "unlock"
+	ForceUnlock Kind = "force_unlock" // by an operator
+	ListLocks   Kind = "list_locks"
+
+	Send     Kind = "send" // a message to some inboxes
+	Inbox    Kind = "inbox"
+	MarkRead Kind = "mark_read"
 )
 
 // Reads says that an operation leaves nothing behind.
 func (k Kind) Reads() bool {
 	switch k {
-	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta:
+	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox:
 		return true
 	}
 	return false
@@ -173,8 +182,9 @@ type Result struct {
 	Value      string     `json:"value,omitempty"`
 	Next       string     `json:"next,omitempty"` // of a completion; see NextGrant
 	Replayed   bool       `json:"replayed,omitempty"`
-	Leader     string     `json:"leader,omitempty"` // the id of the node that led, where the answer names it
-	Seen       []Seen     `json:"seen,omitempty"`   // by a dump; of a desk its messages, as Said gives them
+	Renewed    bool       `json:"renewed,omitempty"` // the loop held all of it already
+	Leader     string     `json:"leader,omitempty"`  // the id of the node that led, where the answer names it
+	Seen       []Seen     `json:"seen,omitempty"`    // by a dump; of a desk its messages, as Said gives them
 	Standings  []Standing `json:"standings,omitempty"`
 	Error      string     `json:"error,omitempty"` // text, for people
 }

@@ -321,6 +321,16 @@ func stateWords() map[check.State]string {
 		check.HeldByOpenQueue:    "only an open queue kept a last step from starting",
 		check.BlockedAgain:       "a last step had been ready, and an item that was posted later kept it from starting",
 
+		check.LockServed:        "a request for paths waited in line, and got them",
+		check.LockCovered:       "a request was refused for a lock on a directory above it, or on a path below it",
+		check.LockLookAlike:     "two loops held paths such as src/a and src/ab, which do not overlap",
+		check.LockDeadlock:      "a holder was refused a wait that could never have ended",
+		check.LockForced:        "an operator took a lock from its holder",
+		check.LockExpired:       "a lock that nobody renewed ended",
+		check.LockItemCompleted: "a lock ended because its item was completed",
+		check.LockItemCancelled: "a lock ended because its item was cancelled",
+		check.LockItemExpired:   "a lock ended because the lease of its item expired",
+
 		"snapshot install":               "a node went on from a snapshot of a state that it had not reached by itself",
 		"grace used":                     "a lease lived on only because there had been an election",
 		"conflict four times in a row":   "a caller gave up after four conflicts, and reported it",

@@ -178,6 +178,7 @@ func settle(op *history.Op, res *boardpb.Result, err error) {
 	}
 	op.Result.Answer, op.Result.Rev, op.Result.Replayed = history.Answer(res), res.Rev, res.Replayed
 	op.Result.Version, op.Result.Generation, op.Result.Value = res.Version, res.Generation, string(res.Value)
+	op.Result.Renewed = res.Renewed
 	if res.Proposed != boardpb.Proposed_PROPOSED_UNSPECIFIED {
 		op.Result.Proposed = res.Proposed.String()
 	}

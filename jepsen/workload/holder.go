@@ -275,7 +275,7 @@ func (o *holder) pause(lease heldLease, b *belief) {
 	f := history.Fault{Name: "pause", Targets: []string{o.name}, Start: o.env.Log.Now()}
 	b.freeze()
 	thaw := o.env.Cluster.Freeze(o.as)
-	f.Witness = o.cutOff(o.as)
+	f.Witness = o.env.cutOff(o.hard, o.as)
 	lasts := lease.Duration() / 2 << o.dice.IntN(4)
 	if !o.paused || o.dice.IntN(2) == 0 { // the first one comes back too late
 		lasts, o.paused = longPause, true

@@ -181,19 +181,19 @@ func (h *house) moved(ctx context.Context, key string) uint64 {
 }
 
 // cutOff says what shows that a client is cut off from all nodes; "" if one answers it.
-func (h *house) cutOff(as string) string {
-	ctx, cancel := context.WithTimeout(h.hard, 200*time.Millisecond)
+func (e Env) cutOff(ctx context.Context, as string) string {
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
-	query := &wirepb.ReadRequest{Board: h.env.Board, Consistency: wirepb.Consistency_CONSISTENCY_STALE,
+	query := &wirepb.ReadRequest{Board: e.Board, Consistency: wirepb.Consistency_CONSISTENCY_STALE,
 		Query: &wirepb.ReadRequest_Describe{Describe: &wirepb.DescribeQuery{}}}
 	var group sync.WaitGroup
-	answers := make([]bool, len(h.env.Cluster.Nodes()))
-	for i, node := range h.env.Cluster.Nodes() {
+	answers := make([]bool, len(e.Cluster.Nodes()))
+	for i, node := range e.Cluster.Nodes() {
 		if node == "" {
 			continue
 		}
 		group.Go(func() {
-			_, err := h.env.Cluster.Ask(as, i).Read(ctx, query)
+			_, err := e.Cluster.Ask(as, i).Read(ctx, query)
 			answers[i] = err == nil
 		})
 	}

@@ -1,0 +1,303 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+)
+
+// lockEnd is how a worker's turn with some paths ends.
+type lockEnd int
+
+const (
+	endUnlock   lockEnd = iota // and complete the item, if there is one
+	endComplete                // the item, without unlocking
+	endFail
+	endCancel
+	endForce
+	endCloseLoop
+	endSilent
+	endCrash
+	endPause
+)
+
+// turn is what a worker plans to do with some paths.
+type turn struct {
+	paths   []string
+	more    []string // it asks for these while it holds the others, which can be a deadlock
+	forItem bool
+	end     lockEnd
+}
+
+// locker is one life of a worker that locks paths.
+type locker struct {
+	*tree
+	name, as string
+	c        *client.Client
+	dice     *rand.Rand
+
+	loop    *client.Loop
+	posted  int
+	crashed bool
+
+	// Of the current turn:
+	item    *client.Lease
+	locks   []*client.Lock
+	beliefs []*belief
+}
+
+func (w *locker) run() {
+	for due := w.nextFate(); !w.crashed && w.dawdle(); {
+		t := turn{paths: w.drawPaths(), forItem: w.dice.IntN(3) == 0}
+		if w.dice.IntN(3) == 0 {
+			t.more = w.drawPaths()
+		}
+		ends := []lockEnd{endUnlock, endUnlock, endUnlock, endUnlock, endUnlock, endUnlock, endForce, endCloseLoop}
+		switch {
+		case time.Now().After(due):
+			ends = []lockEnd{endSilent, endCrash, endPause}
+		case t.forItem:
+			ends = []lockEnd{endUnlock, endComplete, endComplete, endFail, endCancel}
+		}
+		t.end = ends[w.dice.IntN(len(ends))]
+		if w.take(t) && t.end >= endSilent {
+			due = w.nextFate()
+		}
+	}
+}
+
+func (w *locker) nextFate() time.Time {
+	return time.Now().Add(time.Duration(w.dice.Int64N(int64(2 * fateEvery))))
+}
+
+// drill repeats each turn until it has gone as planned, also after the load has ended. No operator forces its paths off.
+func (w *locker) drill() {
+	for n, t := range []turn{{forItem: true, end: endComplete}, {forItem: true, end: endCancel}, {end: endForce},
+		{forItem: true, end: endSilent}, {end: endSilent}} {
+		if t.end == endSilent {
+			rest(w.load, time.Second) // nobody gets "." until these have expired
+		}
+		t.paths = []string{fmt.Sprintf("drill/%d/a", n), fmt.Sprintf("drill/%d/b", n)}
+		for !w.take(t) && rest(w.hard, w.pace) {
+			continue
+		}
+	}
+}
+
+func (w *locker) dawdle() bool { return rest(w.load, time.Duration(1+w.dice.Int64N(int64(w.pace)))) }
+
+func (w *locker) drawPaths() []string {
+	paths := make([]string, []int{1, 1, 2, 3}[w.dice.IntN(4)])
+	for i := range paths {
+		paths[i] = spell(w.dice, drawPath(w.dice))
+	}
+	return paths
+}
+
+// take plays one turn, and reports whether it went as planned.
+func (w *locker) take(t turn) bool {
+	opening, cancel := context.WithTimeout(w.hard, callPatience)
+	w.loop = keepOpen(opening, w.c.Board(w.env.Board), w.loop, client.LoopOptions{TTL: loopTTL, Label: w.name})
+	if cancel(); w.loop == nil {
+		return false
+	}
+	work, cancel := context.WithCancel(w.hard)
+	defer func() {
+		w.disbelieve(history.BeliefSilent)
+		cancel() // the client stops renewing whatever is left
+		for _, b := range w.beliefs {
+			b.settle()
+		}
+		w.item, w.locks, w.beliefs = nil, nil, nil
+	}()
+	if t.forItem {
+		if w.item = w.claimItem(work); w.item == nil {
+			return false
+		}
+		work = w.item.Context()
+	}
+	if t.end == endCrash && w.dice.IntN(2) == 0 { // perhaps while it waits in line
+		defer time.AfterFunc(time.Duration(w.dice.Int64N(int64(w.pace))), func() { _ = w.c.Close() }).Stop()
+		defer w.crash()
+	}
+	if !w.lock(work, t.paths) {
+		w.finish(endUnlock, nil)
+		return false
+	}
+	if w.dawdle(); t.more != nil && w.lock(work, t.more) {
+		w.dawdle()
+	}
+	return w.finish(t.end, t.paths)
+}
+
+// call records one command of the worker, and reports whether it was accepted.
+func (w *locker) call(op history.Op, do func(context.Context) (*boardpb.Result, error)) bool {
+	ctx, cancel := context.WithTimeout(w.hard, callPatience)
+	defer cancel()
+	op.Client = w.name
+	res, err := w.env.call(ctx, op, do)
+	return err == nil && res.GetOutcome() == boardpb.Outcome_OUTCOME_OK
+}
+
+func (w *locker) duration() time.Duration {
+	return time.Duration(1500+500*w.dice.IntN(4)) * time.Millisecond
+}
+
+func (w *locker) claimItem(work context.Context) (lease *client.Lease) {
+	w.posted++
+	key := fmt.Sprintf("claims/%s-%d", strings.ReplaceAll(w.name, "/", "-"), w.posted)
+	if !w.call(history.Op{Kind: history.Post, Key: key, Args: history.Args{Value: "1"}}, func(ctx context.Context) (*boardpb.Result, error) {
+		return w.loop.Set(ctx, key, []byte("1"), client.SetOptions{})
+	}) {
+		return nil
+	}
+	_, _ = w.env.call(work, history.Op{Client: w.name, Kind: history.Claim, Key: key}, func(work context.Context) (res *boardpb.Result, err error) {
+		lease, res, err = w.loop.Claim(work, key, client.ClaimOptions{Duration: w.duration(), Timeout: callPatience})
+		return res, err
+	})
+	return lease
+}
+
+// lock asks for paths. One caller in ten gives up early, so that the client must withdraw its request.
+func (w *locker) lock(work context.Context, paths []string) bool {
+	opts := client.LockOptions{Wait: []time.Duration{0, 300 * time.Millisecond, time.Second}[w.dice.IntN(3)]}
+	op := history.Op{Client: w.name, Kind: history.Lock, Key: strings.Join(paths, ", "), Args: history.Args{Wait: opts.Wait}}
+	if w.item != nil {
+		opts.For, op.Args.ForClaim = w.item.For(), w.item.Key()
+	} else {
+		opts.Duration = w.duration()
+	}
+	patience := opts.Wait + callPatience
+	if w.dice.IntN(10) == 0 {
+		patience = time.Duration(w.dice.Int64N(int64(opts.Wait/2 + 5*time.Millisecond)))
+	}
+	ctx, giveUp := context.WithCancel(work) // it ends with the turn
+	timer := time.AfterFunc(patience, giveUp)
+	var lock *client.Lock
+	_, _ = w.env.call(ctx, op, func(ctx context.Context) (res *boardpb.Result, err error) {
+		lock, res, err = w.loop.Lock(ctx, paths, opts)
+		return res, err
+	})
+	if !timer.Stop() || lock == nil {
+		return false
+	}
+	w.locks = append(w.locks, lock)
+	for _, lease := range w.loop.Leases() {
+		if path, is := boardpb.LockPath(lease.Key()); is && slices.Contains(lock.Paths(), path) {
+			w.beliefs = append(w.beliefs, believe(w.env, w.name, lockedPath{grpcLease{lease}, lock, w.item}, false))
+		}
+	}
+	return true
+}
+
+// lockedPath is one path of a lock. A worker trusts it for as long as the context of the whole lock lasts.
+type lockedPath struct {
+	grpcLease
+	lock *client.Lock
+	item *client.Lease
+}
+
+func (p lockedPath) Context() context.Context { return p.lock.Context() }
+
+func (p lockedPath) Deadline() time.Time {
+	if p.item != nil && p.item.Deadline().Before(p.grpcLease.Deadline()) {
+		return p.item.Deadline()
+	}
+	return p.grpcLease.Deadline()
+}
+
+func (w *locker) disbelieve(why string) {
+	for _, b := range w.beliefs {
+		b.end(why)
+	}
+}
+
+// finish ends a turn, and reports whether the board accepted that.
+func (w *locker) finish(end lockEnd, paths []string) bool {
+	switch end {
+	case endSilent:
+		return true
+	case endCrash:
+		w.crash()
+		return true
+	case endPause:
+		w.pause()
+	case endForce:
+		forced := w.forceOff(w.name, paths)
+		w.dawdle() // the worker goes on, and may not know yet
+		return w.finish(endUnlock, nil) && forced
+	case endCancel:
+		cancelled := w.call(history.Op{Kind: history.Cancel, Key: w.item.Key()}, func(ctx context.Context) (*boardpb.Result, error) {
+			return w.operator.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{w.item.Key()}}, false))
+		})
+		w.dawdle()
+		return cancelled
+	}
+	w.disbelieve(history.BeliefGiven)
+	switch end {
+	case endCloseLoop:
+		closeLoop(w.hard, w.loop)
+		w.loop = nil
+		return true
+	case endFail:
+		return w.call(history.Op{Kind: history.Fail, Key: w.item.Key()}, func(ctx context.Context) (*boardpb.Result, error) {
+			return w.item.Fail(ctx, "the dice said so", 0)
+		})
+	case endUnlock, endPause:
+		for _, lock := range w.locks {
+			w.unlock(lock)
+		}
+	}
+	return w.item == nil || w.call(history.Op{Kind: history.Complete, Key: w.item.Key()}, func(ctx context.Context) (*boardpb.Result, error) {
+		return w.item.Complete(ctx, []byte("1"), "")
+	})
+}
+
+// unlock uses the lock's own call, or gives back everything that the loop holds.
+func (w *locker) unlock(lock *client.Lock) {
+	if w.dice.IntN(4) == 0 {
+		w.call(history.Op{Kind: history.Unlock, Key: "."}, func(ctx context.Context) (*boardpb.Result, error) {
+			return w.loop.Unlock(ctx, []string{"."}, client.UnlockOptions{})
+		})
+		return
+	}
+	ctx, cancel := context.WithTimeout(w.hard, callPatience)
+	defer cancel()
+	_ = lock.Unlock(ctx) // it returns no Result to record; the trace and the feed show what it did
+}
+
+func (w *locker) crash() {
+	if w.crashed {
+		return
+	}
+	w.crashed = true
+	w.disbelieve(history.BeliefCrashed)
+	at := w.env.Log.Now()
+	_ = w.c.Close()
+	w.env.Log.Fault(history.Fault{Name: "crash", Targets: []string{w.name}, Start: at, End: at,
+		Witness: fmt.Sprintf("its client closed with %d paths", len(w.beliefs))})
+}
+
+// pause cuts the worker off, and keeps it from noticing, for up to a few times the duration of its locks.
+func (w *locker) pause() {
+	f := history.Fault{Name: "pause", Targets: []string{w.name}, Start: w.env.Log.Now()}
+	for _, b := range w.beliefs {
+		b.freeze()
+	}
+	thaw := w.env.Cluster.Freeze(w.as)
+	f.Witness = w.env.cutOff(w.hard, w.as)
+	rest(w.load, time.Second<<w.dice.IntN(4))
+	thaw()
+	f.End = w.env.Log.Now()
+	w.env.Log.Fault(f)
+	for _, b := range w.beliefs {
+		b.thaw()
+	}
+}
