@@ -163,7 +163,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	}
 	if state.IsPathLock(l.Key) {
 		x.DropLock(l.Key)
-	} else {
+	} else if !planted.Bug("M56") || cause != boardpb.EndedBy_ENDED_BY_CANCELLED {
 		endLocksFor(x, l, lost)
 	}
 	return next

@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 // constant: the operation that locks paths.
@@ -70,6 +71,9 @@ func lockNow(x *state.Txn, o *boardpb.LockPaths, place uint64) *boardpb.Result {
 	if r := roomForLocks(x, keys); r != nil {
 		return r
 	}
+	if planted.Bug("M54") && place != endOfLine {
+		keys = keys[:1]
+	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Renewed: true}
 	for _, key := range keys {
 		l, renewed := takeLock(x, key, o)
@@ -120,6 +124,12 @@ func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease,
 	} else {
 		l = &boardpb.Lease{Key: key, State: held, Generation: x.LockGeneration(), Owner: me.principal, Loop: me.loop, Attempts: 1,
 			AcquiredTMs: x.T(), AcquiredWallMs: x.Wall(), DurationMs: duration, ExpiresTMs: x.T() + duration, Rev: x.Rev()}
+		if planted.Bug("M55") {
+			l.Generation = x.Command().Seq + 1
+		}
+		if planted.Bug("M58") {
+			l.ExpiresTMs = x.T() + boundLockMs
+		}
 		if item != "" {
 			l.LockFor, l.DurationMs, l.ExpiresTMs = item, state.MaxLeaseMs, x.T()+boundLockMs
 		}

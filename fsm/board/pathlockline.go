@@ -2,9 +2,11 @@ package board
 
 import (
 	"math"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 // This file decides who gets a path next.
@@ -20,6 +22,10 @@ const endOfLine = math.MaxUint64
 func lockObstacles(x *state.Txn, keys []string, place uint64, limit int) (found []*boardpb.PathLock) {
 	loop, seen := x.Command().Loop, map[string]bool{}
 	eachOverlapping(x, keys, func(l *boardpb.Lease) bool {
+		if planted.Bug("M52") && !slices.ContainsFunc(keys, func(key string) bool { return slices.Contains(state.LocksCovering(l.Key), key) }) ||
+			planted.Bug("M53") && place != endOfLine && !slices.Contains(keys, l.Key) {
+			return true // the bugs: a directory above does not count; after a wait only the same path does
+		}
 		if l.Loop != loop && !seen[l.Key] {
 			seen[l.Key], found = true, append(found, describeLock(x, l))
 		}

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 // constant: the operation that unlocks paths.
@@ -23,6 +24,9 @@ func unlockPaths(x *state.Txn, o *boardpb.UnlockPaths) *boardpb.Result {
 	}
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
 	keys := locksToEnd(x, o)
+	if planted.Bug("M57") {
+		keys = locksToEnd(x, &boardpb.UnlockPaths{Paths: o.Paths, Generation: o.Generation, Force: true})
+	}
 	if len(keys) > state.MaxLeases {
 		keys, r.Next = keys[:state.MaxLeases], 1
 	}

@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/planted"
 )
 
 const (
@@ -50,6 +51,9 @@ func (q InboxQuery) Each(b *state.Board, each func(*boardpb.Posted) bool) {
 		after = *q.After
 	} else if q.AnswersTo == 0 && !q.Questions {
 		after, _ = b.ReadPositions(q.Name)
+		if planted.Bug("M59") && after > 0 {
+			after++
+		}
 	}
 	others := func(p *boardpb.Posted) bool { return q.Loop != "" && p.Message.Loop == q.Loop || each(p) }
 	switch {

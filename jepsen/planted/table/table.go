@@ -34,7 +34,7 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team())
 }
 
 // ByName finds one.
@@ -240,5 +240,28 @@ func steering() []Mutant {
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q14"), Driver: Sim},
 		{Name: "M51", What: "an item that is posted later does not block a last step again", Where: "fsm/state/after.go",
 			Workloads: list("work"), Nemeses: elections, Fires: list("Q15"), Driver: Sim},
+	}
+}
+
+// team are the bugs of locks on paths and of the inbox.
+func team() []Mutant {
+	locks, faults := list("locks"), list("kill", "pause")
+	return []Mutant{
+		{Name: "M52", What: "a lock on a directory does not cover its files", Where: "fsm/board/pathlockline.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K1"), Driver: Sim},
+		{Name: "M53", What: "a waiting request gets its paths without a look at who holds others above or below them", Where: "fsm/board/pathlockline.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K1"), Driver: Sim},
+		{Name: "M54", What: "a request that has waited gets only the first of its paths", Where: "fsm/board/pathlock.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K2"), Driver: Sim},
+		{Name: "M55", What: "the generation of a lock counts within its loop", Where: "fsm/board/pathlock.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K3"), Driver: Sim},
+		{Name: "M56", What: "a lock outlives an item that is cancelled", Where: "fsm/board/fence.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K4"), Driver: Sim},
+		{Name: "M57", What: "an unlock without force also ends the locks of others", Where: "fsm/board/pathunlock.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K5"), Driver: Sim},
+		{Name: "M58", What: "a lock for no item never expires", Where: "fsm/board/pathlock.go",
+			Workloads: locks, Nemeses: faults, Fires: list("K6"), Driver: Sim},
+		{Name: "M59", What: "an inbox skips the message after its read position", Where: "fsm/transcript/inbox.go",
+			Workloads: locks, Nemeses: faults, Fires: list("U7"), Driver: Sim},
 	}
 }
