@@ -16,12 +16,14 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/mcpconfig"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/internal/hint"
 )
 
 type mcpConfigOptions struct {
 	mcpOptions
-	url  string
-	hook bool
+	url, file   string
+	hook, merge bool
 }
 
 func (a *app) mcpConfigCommand() *cobra.Command {
@@ -33,8 +35,9 @@ func (a *app) mcpConfigCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "config " + strings.Join(hosts, "|"), Short: "Print the configuration that connects an agent's host",
 		Long: `The host then starts the bridge with this command's endpoints, board, name and certificates. No
-token is printed: the configuration refers to RAFTBOARD_TOKEN or --token-file.`,
-		Example: `raftboard mcp config claude-code --as scout
+token is printed: the configuration refers to RAFTBOARD_TOKEN or --token-file. It lets the agent use
+the board's tools without asking, except in Claude Code, which needs --allowedTools=mcp__raftboard.`,
+		Example: `raftboard mcp config claude-code --as scout --merge
 raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
@@ -47,7 +50,9 @@ raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 	c.ValidArgs = hosts
 	o.declare(c.Flags())
 	c.Flags().StringVar(&o.url, "url", "", "make the host call a node at this HTTP address (default: start the bridge)")
-	c.Flags().BoolVar(&o.hook, "hook", false, "print Claude Code's hook for notices of changed files instead; needs --url and --agent")
+	c.Flags().BoolVar(&o.hook, "hook", false, "print Claude Code's hook instead, which brings news and refuses edits of locked files")
+	c.Flags().BoolVar(&o.merge, "merge", false, "add the configuration to the host's file instead of printing it, and keep the rest of that file")
+	c.Flags().StringVar(&o.file, "file", "", "merge into this file (default: the one that the host reads in this directory)")
 	return c
 }
 
@@ -59,9 +64,13 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	server := mcpconfig.Server{Token: a.g.Token != "" && a.g.TokenFile == ""}
 	switch {
 	case err != nil:
-	case o.hook && (host.Name != "claude-code" || o.url == "" || o.agent == ""):
+	case o.hook && host.Name != "claude-code":
+		err = exitcode.Usagef(a.console.Hint("{mcp-config claude-code --hook}"), "--hook is only for claude-code")
+	case o.hook && o.url != "" && o.agent == "":
 		err = exitcode.Usagef(a.console.Hint("{mcp-config claude-code --hook --url http://127.0.0.1:8972 --agent scout}"),
-			"--hook is for claude-code, and needs --url and the --agent of its MCP configuration")
+			"--hook with --url needs the --agent of its MCP configuration")
+	case o.hook && o.url == "":
+		server.Token = false // the hook calls the bridge, which has its own configuration
 	case o.url == "":
 		server.Command, err = a.bridgeCommand(fs)
 	default:
@@ -71,20 +80,66 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	if err != nil {
 		return err
 	}
-	text, file := host.Config(server), host.File
-	if o.hook {
-		text, file = host.Hooks(server), ".claude/settings.json"
+	config, file := mcpconfig.Hooks(server), mcpconfig.HookFile
+	if !o.hook {
+		config, file = host.Config(server), host.File
 	}
-	_, err = fmt.Fprintln(a.console.Stdout, text)
-	a.console.Warn("add this to %s", file)
+	if o.merge || fs.Changed("file") {
+		err = a.mergeMCPConfig(config, host, o, fs)
+	} else {
+		_, err = fmt.Fprintln(a.console.Stdout, config)
+		a.console.Warn("add this to %s, or let --merge do that", file)
+	}
+	if err != nil {
+		return err
+	}
+	if host.Unattended != "" && !o.hook {
+		a.console.Warn("to run the agent unattended: %s", host.Unattended)
+	}
+	if host.Name == "gemini" {
+		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or export GEMINI_CLI_TRUST_WORKSPACE=true")
+	}
 	if server.Token {
 		a.console.Warn("export RAFTBOARD_TOKEN before you start the host")
 	}
 	if o.url != "" && a.g.TLS.CA != "" {
-		a.console.Warn("the host must trust %s: for most hosts, name it in NODE_EXTRA_CA_CERTS or SSL_CERT_FILE", cli.FromRoot(a.g.TLS.CA))
+		a.console.Warn("the host must trust the nodes: export %s=%s", host.CAVariable, hint.Quote(cli.FromRoot(a.g.TLS.CA)))
 	}
 	if o.agent != "" {
 		a.console.Warn("all sessions under the name %s count as one agent: give each its own --agent", o.agent)
+	}
+	return nil
+}
+
+func (a *app) mergeMCPConfig(config mcpconfig.Config, host mcpconfig.Host, o mcpConfigOptions, fs *pflag.FlagSet) (err error) {
+	path := o.file
+	switch {
+	case !o.merge:
+		return exitcode.Usagef("add --merge", "--file says where --merge writes")
+	case fs.Changed("file"):
+	case o.hook:
+		path = filepath.FromSlash(mcpconfig.HookFile)
+	default:
+		if path, err = host.Path(); err != nil {
+			return exitcode.Usagef("name it with --file", "cannot find %s: %v", host.File, err)
+		}
+	}
+	var merged mcpconfig.Merged
+	changed, err := userfile.Edit(path, func(text string) (_ string, err error) {
+		if merged, err = config.Merge(text); err != nil {
+			return "", &exitcode.Error{Status: exitcode.Unacceptable, Msg: fmt.Sprintf("%s was not changed: %v", path, err),
+				Hint: "correct the file, or leave --merge out and add what is printed by hand"}
+		}
+		return merged.Text, nil
+	})
+	switch {
+	case err != nil:
+	case !changed:
+		a.console.Warn("%s already has this configuration", path)
+	case len(merged.Replaced) > 0:
+		a.console.WarnOfLoss("updated %s, and replaced or removed %s", path, strings.Join(merged.Replaced, ", "))
+	default:
+		a.console.Warn("%s now has this configuration", path)
 	}
 	return err
 }

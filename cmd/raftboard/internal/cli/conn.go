@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -137,6 +138,11 @@ func reach(ctx context.Context, endpoints []string) error {
 	hint := "start one with raftboard dev, or name one with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
 	if len(endpoints) > 1 {
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
+	}
+	// In Codex's sandbox the lookup of a name fails first, with an error that does not show the refusal.
+	if errors.Is(errors.Join(causes...), os.ErrPermission) || os.Getenv("CODEX_SANDBOX_NETWORK_DISABLED") != "" {
+		hint = "a sandbox or firewall probably blocks this command's network: use raftboard's MCP tools, or allow the network " +
+			"(in Codex: --sandbox workspace-write -c sandbox_workspace_write.network_access=true)"
 	}
 	return &exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}
 }

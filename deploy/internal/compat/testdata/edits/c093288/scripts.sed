@@ -16,3 +16,10 @@ s/\(claims\/x-large '"yes | head -c\) 70000"/\1 400000"/
 
 # This script reads a node's own files with the old binary, which can do so only while the level is held.
 /^serve 'serving' --data-dir d .* --tls-cert n1.crt /s/$/ --max-feature-level 2/
+
+# Codex passes on only the variables that its configuration names, and unattended it uses only tools that are approved.
+s/\(env_vars = \\\["RAFTBOARD_TOKEN"\)\\\]\$'$/\1[],]'/
+/^http_headers.Raftboard-Agent = "scout"$/s/$/\ndefault_tools_approval_mode = "approve"\nrequired = true/
+
+# Without --url, the hook now calls the bridge.
+s|^exits 2 raftboard mcp config claude-code --hook$|& --url https://n1:8972|

@@ -1,0 +1,91 @@
+package mcpconfig
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// HookFile is where Claude Code looks for a project's hooks.
+const HookFile = ".claude/settings.json"
+
+const hookTool = "claude_code_hook"
+
+// Hooks returns the settings with which Claude Code asks for news between turns, and before an edit whether the file is
+// locked. It asks s.URL, or else the session's own bridge.
+func Hooks(s Server) Config {
+	// With the default timeout, a node that hangs would stop the agent for ten minutes.
+	news, edit := bridgeHook(10), bridgeHook(10)
+	if s.URL != "" {
+		news, edit = httpHook(s, 2), httpHook(s, 10)
+	}
+	always := []object{{"hooks": []object{news}}}
+	events := plain(object{"UserPromptSubmit": always, "PostToolBatch": always,
+		"PreToolUse": []object{{"matcher": "Edit|Write|MultiEdit|NotebookEdit", "hooks": []object{edit}}}})
+	return Config{jsonSyntax{}, object{"hooks": events}, func(document object) error { return combineHooks(document, events) }}
+}
+
+func bridgeHook(timeoutSeconds int) object {
+	return object{"type": "mcp_tool", "server": serverName, "tool": hookTool, "timeout": timeoutSeconds, "input": object{
+		"hook_event_name": "${hook_event_name}", "agent_id": "${agent_id}", "cwd": "${cwd}", "tool_name": "${tool_name}",
+		"file_path": "${tool_input.file_path}", "notebook_path": "${tool_input.notebook_path}"}}
+}
+
+func httpHook(s Server, timeoutSeconds int) object {
+	hook := object{"type": "http", "url": s.URL, "headers": s.headers("${%s}"), "timeout": timeoutSeconds}
+	if s.Token {
+		hook["allowedEnvVars"] = []string{tokenVariable}
+	}
+	return hook
+}
+
+// combineHooks puts the new hooks in the place of raftboard's earlier ones, and keeps all others.
+func combineHooks(document, events object) error {
+	old, err := descend(document, "hooks")
+	if err != nil {
+		return err
+	}
+	for event := range events {
+		if old[event] == nil {
+			old[event] = []any{}
+		}
+	}
+	for event, value := range old {
+		ours, _ := events[event].([]any)
+		groups, ok := value.([]any)
+		if !ok && ours != nil {
+			return fmt.Errorf("hooks.%s is not a list", event)
+		}
+		if combined := replaceHooks(groups, ours); len(combined) > 0 {
+			old[event] = combined
+		} else if len(groups) > 0 {
+			delete(old, event)
+		}
+	}
+	return nil
+}
+
+func replaceHooks(groups, ours []any) (combined []any) {
+	for _, value := range groups {
+		group, _ := value.(object)
+		hooks, _ := group["hooks"].([]any)
+		others := slices.DeleteFunc(slices.Clone(hooks), isOurHook)
+		switch {
+		case len(others) == len(hooks):
+			combined = append(combined, value)
+		case len(others) == 0:
+			combined, ours = append(combined, ours...), nil
+		default:
+			group["hooks"] = others
+			combined = append(combined, group)
+		}
+	}
+	return append(combined, ours...)
+}
+
+func isOurHook(value any) bool {
+	hook, _ := value.(object)
+	url, _ := hook["url"].(string)
+	return hook["server"] == serverName && hook["tool"] == hookTool ||
+		strings.Contains(url, "/v1/boards/") && strings.HasSuffix(url, "/hooks/claude-code")
+}

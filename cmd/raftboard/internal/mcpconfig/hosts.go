@@ -1,0 +1,146 @@
+package mcpconfig
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const (
+	serverName    = "raftboard"
+	tokenVariable = "RAFTBOARD_TOKEN"
+	noteVariable  = "RAFTBOARD_NOTE"
+)
+
+// bridgeVariables lists what the global flags read and what a worker sets, for hosts that pass on only named variables.
+func bridgeVariables() []string {
+	return []string{tokenVariable, "RAFTBOARD_TOKEN_FILE", "RAFTBOARD_CACERT", "RAFTBOARD_CERT", "RAFTBOARD_KEY_FILE", "RAFTBOARD_SERVER_NAME",
+		"RAFTBOARD_ENDPOINTS", "RAFTBOARD_URL", "RAFTBOARD_BOARD", "RAFTBOARD_INCARNATION", "RAFTBOARD_AS", "RAFTBOARD_TIMEOUT", "RAFTBOARD_LEADER_WAIT",
+		"RAFTBOARD_LOOP", "RAFTBOARD_KEY", "RAFTBOARD_LEASE", "RAFTBOARD_GENERATION", "RAFTBOARD_ATTEMPT", "RAFTBOARD_NEEDS_FILE",
+		noteVariable, "RAFTBOARD_EARLIER_RESULT"}
+}
+
+// Host is a program that runs agents.
+type Host struct {
+	Name       string
+	File       string // where the configuration usually goes
+	Unattended string // the command that lets the host use the tools without asking; "" for an editor
+	CAVariable string // names a file of authorities that the host trusts over HTTP
+
+	section string
+	entry   func(Server) object
+	syntax  syntax
+}
+
+// Hosts lists the hosts whose formats are known.
+func Hosts() []Host {
+	const nodeCA = "NODE_EXTRA_CA_CERTS"
+	editor := jsonSyntax{comments: true, trailingCommas: true}
+	return []Host{
+		{"claude-code", ".mcp.json", "claude -p PROMPT --allowedTools=mcp__" + serverName, nodeCA, "mcpServers", typedEntry("${%s}"), jsonSyntax{}},
+		{"codex", "~/.codex/config.toml", "codex exec PROMPT", "SSL_CERT_FILE", "mcp_servers", codexEntry, tomlSyntax{}},
+		{"gemini", ".gemini/settings.json", "gemini -p PROMPT", nodeCA, "mcpServers", geminiEntry, jsonSyntax{comments: true}},
+		{"opencode", "opencode.json", "opencode run PROMPT", nodeCA, "mcp", opencodeEntry, editor},
+		{"cursor", ".cursor/mcp.json", "", nodeCA, "mcpServers", typedEntry("${env:%s}"), editor},
+		{"vscode", ".vscode/mcp.json", "", nodeCA, "servers", typedEntry("${env:%s}"), editor},
+	}
+}
+
+// Path finds the file that the host reads when it starts in the working directory.
+func (h Host) Path() (string, error) {
+	switch h.Name {
+	case "codex":
+		dir := os.Getenv("CODEX_HOME")
+		home, err := os.UserHomeDir()
+		if dir == "" && err != nil {
+			return "", err
+		}
+		return filepath.Join(cmp.Or(dir, filepath.Join(home, ".codex")), "config.toml"), nil
+	case "opencode":
+		if _, err := os.Stat(h.File + "c"); err == nil { // opencode.jsonc overrides opencode.json
+			return h.File + "c", nil
+		}
+	}
+	return filepath.FromSlash(h.File), nil
+}
+
+// Server is a command to start, or else a URL to call.
+type Server struct {
+	Command []string
+	URL     string
+	Headers map[string]string
+	Token   bool // the host passes on RAFTBOARD_TOKEN
+}
+
+// headers takes the host's way to refer to a variable.
+func (s Server) headers(reference string) map[string]string {
+	headers := map[string]string{}
+	if maps.Copy(headers, s.Headers); s.Token {
+		headers["Authorization"] = "Bearer " + fmt.Sprintf(reference, tokenVariable)
+	}
+	return headers
+}
+
+// typedEntry is the format that Claude Code and the editors share.
+func typedEntry(reference string) func(Server) object {
+	return func(s Server) object {
+		if s.URL != "" {
+			return object{"type": "http", "url": s.URL, "headers": s.headers(reference)}
+		}
+		entry := object{"type": "stdio", "command": s.Command[0], "args": s.Command[1:]}
+		if s.Token {
+			entry["env"] = object{tokenVariable: fmt.Sprintf(reference, tokenVariable)}
+		}
+		return entry
+	}
+}
+
+func codexEntry(s Server) object {
+	// Without these, "codex exec" refuses every tool that writes, and does not wait for a slow server.
+	entry := object{"default_tools_approval_mode": "approve", "required": true}
+	if s.URL == "" {
+		entry["command"], entry["args"], entry["env_vars"] = s.Command[0], s.Command[1:], bridgeVariables()
+		return entry
+	}
+	if entry["url"], entry["http_headers"] = s.URL, s.Headers; s.Token {
+		entry["bearer_token_env_var"] = tokenVariable
+	}
+	return entry
+}
+
+func geminiEntry(s Server) object {
+	if s.URL != "" {
+		return object{"httpUrl": s.URL, "headers": s.headers("${%s}"), "trust": true}
+	}
+	// Gemini CLI withholds variables with TOKEN, KEY or CERT in their names, and in GitHub Actions nearly all.
+	// The note is left to inheritance: the host would expand any $NAME in that text, which another agent wrote.
+	env := object{}
+	for _, name := range slices.DeleteFunc(bridgeVariables(), func(name string) bool { return name == noteVariable }) {
+		env[name] = "${" + name + ":-}"
+	}
+	return object{"command": s.Command[0], "args": s.Command[1:], "env": env, "trust": true}
+}
+
+func opencodeEntry(s Server) object {
+	if s.URL != "" {
+		return object{"type": "remote", "url": s.URL, "headers": s.headers("{env:%s}"), "oauth": false}
+	}
+	return object{"type": "local", "command": s.Command}
+}
+
+// isOurField tells the fields that say how to reach a server, in any host's format, from those that a user may add.
+func isOurField(name string) bool {
+	return slices.Contains(strings.Fields("type command args url httpUrl bearer_token_env_var"), name)
+}
+
+// isOtherTransportField tells a field that belongs only to the transport which s does not use. Hosts refuse a mixture.
+func isOtherTransportField(name string, s Server) bool {
+	if s.URL == "" {
+		return slices.Contains(strings.Fields("headers http_headers env_http_headers oauth"), name)
+	}
+	return slices.Contains(strings.Fields("env env_vars environment envFile cwd"), name)
+}

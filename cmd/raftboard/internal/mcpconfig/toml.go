@@ -1,0 +1,152 @@
+package mcpconfig
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2/unstable"
+)
+
+const (
+	tomlSection = "mcp_servers"
+	tomlHeader  = "[" + tomlSection + "." + serverName + "]"
+)
+
+// tomlSyntax is Codex's config.toml. It writes only the table of raftboard.
+type tomlSyntax struct{}
+
+func tomlEntry(document object) object {
+	servers, _ := document[tomlSection].(object)
+	entry, _ := servers[serverName].(object)
+	return entry
+}
+
+func (tomlSyntax) format(document object) string {
+	return tomlHeader + tomlLines(tomlEntry(document), "\n")
+}
+
+// tomlLines begins each line with a line break. The fields that say where the server is come first.
+func tomlLines(fields object, newline string) (text string) {
+	names := slices.Sorted(maps.Keys(fields))
+	first := strings.Fields("command args env_vars url bearer_token_env_var http_headers")
+	rank := func(name string) int { return slices.Index(append(first, name), name) }
+	slices.SortStableFunc(names, func(a, b string) int { return rank(a) - rank(b) })
+	for _, name := range names {
+		table, isTable := fields[name].(object)
+		if !isTable {
+			text += newline + name + " = " + tomlValue(fields[name])
+		}
+		for _, key := range slices.Sorted(maps.Keys(table)) {
+			text += newline + name + "." + tomlKey(key) + " = " + tomlValue(table[key])
+		}
+	}
+	return text
+}
+
+func tomlKey(key string) string {
+	if regexp.MustCompile(`^[\w-]+$`).MatchString(key) {
+		return key
+	}
+	return encode(key, "", "")
+}
+
+func tomlValue(value any) string {
+	var parts []string
+	switch value := value.(type) {
+	case []any:
+		for _, element := range value {
+			parts = append(parts, tomlValue(element))
+		}
+		return "[" + strings.Join(parts, ",") + "]"
+	case object:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			parts = append(parts, tomlKey(key)+" = "+tomlValue(value[key]))
+		}
+		return "{" + strings.Join(parts, ", ") + "}"
+	}
+	return encode(value, "", "")
+}
+
+func (tomlSyntax) parse(text string) (object, error) {
+	document := object{}
+	err := toml.Unmarshal([]byte(text), &document)
+	if located, ok := errors.AsType[*toml.DecodeError](err); ok {
+		line, column := located.Position()
+		return nil, fmt.Errorf("it is not valid TOML at line %d, column %d", line, column)
+	} else if err != nil {
+		return nil, errors.New("it is not valid TOML")
+	}
+	return document, nil
+}
+
+// edit removes the lines of the fields that change, and writes these fields below the table's header.
+func (tomlSyntax) edit(text, newline string, oldDocument, wantDocument object) (string, error) {
+	old, want := tomlEntry(oldDocument), tomlEntry(wantDocument)
+	changed := maps.Clone(want)
+	maps.DeleteFunc(changed, func(name string, value any) bool { return same(old[name], value) })
+	var out strings.Builder
+	copied, hasHeader := 0, false
+	for _, s := range tomlStatements(text) {
+		switch {
+		case s.path[0] != tomlSection || len(s.path) > 1 && s.path[1] != serverName:
+		case s.tableDepth < 2 && !s.isHeader:
+			return "", fmt.Errorf("line %d defines the servers inline or with dotted keys, and only a table such as %s can be edited",
+				1+strings.Count(text[:s.start], "\n"), tomlHeader)
+		case len(s.path) == 2:
+			end := len(strings.TrimRight(text[:s.end], "\r\n"))
+			out.WriteString(text[copied:end] + tomlLines(changed, newline))
+			copied, hasHeader = end, true
+		case len(s.path) > 2 && !same(old[s.path[2]], want[s.path[2]]):
+			out.WriteString(text[copied:s.start])
+			copied = s.end
+		}
+	}
+	text = out.String() + text[copied:]
+	if hasHeader {
+		return text, nil
+	}
+	for text != "" && !strings.HasSuffix(text, newline+newline) {
+		text += newline
+	}
+	return text + tomlHeader + tomlLines(changed, newline) + newline, nil
+}
+
+// tomlStatement is a table's header or an assignment, with the whole lines that it takes.
+type tomlStatement struct {
+	path       []string // the full name of what it defines
+	tableDepth int      // how much of the path comes from a header
+	isHeader   bool
+	start, end int
+}
+
+// tomlStatements takes valid TOML.
+func tomlStatements(text string) (statements []tomlStatement) {
+	var parser unstable.Parser
+	var table []string
+	for parser.Reset([]byte(text)); parser.NextExpression(); {
+		node := parser.Expression()
+		var key []string
+		span := node.Raw
+		for parts := node.Key(); parts.Next(); {
+			if key = append(key, string(parts.Node().Data)); node.Kind != unstable.KeyValue {
+				span = parts.Node().Raw
+			}
+		}
+		s := tomlStatement{isHeader: node.Kind != unstable.KeyValue, start: 1 + strings.LastIndexByte(text[:span.Offset], '\n'), end: len(text)}
+		if s.isHeader {
+			table, key = key, nil
+		}
+		end := int(span.Offset + span.Length)
+		if i := strings.IndexByte(text[end:], '\n'); i >= 0 {
+			s.end = end + i + 1
+		}
+		s.path, s.tableDepth = slices.Concat(table, key), len(table)
+		statements = append(statements, s)
+	}
+	return statements
+}
