@@ -76,6 +76,15 @@ npm_tools() {
   PATH=$node_modules/.bin:$PATH
 }
 
+# browser_tools [PACKAGE...] installs Debian's Chromium, certutil and the other packages, if any is missing.
+browser_tools() {
+  local packages=(chromium libnss3-tools "$@")
+  if ! dpkg -s "${packages[@]}" >/dev/null 2>&1; then
+    apt-get update -qq && apt-get install -qq -y --no-install-recommends -o DPkg::Lock::Timeout=300 "${packages[@]}" >/dev/null ||
+      { echo "install Debian's ${packages[*]}, which needs root" >&2; exit 1; }
+  fi
+}
+
 # start_node runs $RAFTBOARD_BIN, or a fresh build, as a node until the script ends. It sets $binary, $endpoint,
 # and $work, a temporary directory with the node's log.
 start_node() {

@@ -31,11 +31,8 @@ copy_libraries() {
 
 # prepare_browser [PACKAGE...] installs what is missing from Debian, and finds or builds the program.
 prepare_browser() {
-  local binary packages=(chromium libnss3-tools "$@")
-  if ! dpkg -s "${packages[@]}" >/dev/null 2>&1; then
-    apt-get update -qq && apt-get install -qq -y --no-install-recommends -o DPkg::Lock::Timeout=300 "${packages[@]}" >/dev/null ||
-      { echo "install Debian's ${packages[*]}, which needs root" >&2; exit 1; }
-  fi
+  local binary
+  browser_tools "$@"
   binary=$(realpath "${RAFTBOARD_BIN:-$work/raftboard}")
   [ -n "${RAFTBOARD_BIN:-}" ] || go build -o "$binary" ./cmd/raftboard
   unset "${!RAFTBOARD_@}"

@@ -1,0 +1,95 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestEachHostWithWhatMCPConfigPrints(t *testing.T) {
+	cluster, dir := startCluster(t)
+	for _, c := range []struct {
+		name  string
+		hosts []string
+		test  func(w *world, host string)
+	}{
+		{"stdio", chosen(), func(w *world, host string) { finishesAnItem(w, host, "") }},
+		{"http", chosen(), func(w *world, host string) { finishesAnItem(w, host, "--url https://"+cluster.Nodes[1].HTTP) }},
+		{"worker", chosen(), passesOnTheWorkersVariables},
+		{"sandbox", chosen("codex"), explainsTheSandbox},
+	} {
+		for _, host := range c.hosts {
+			name := host + "-" + c.name
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				c.test(newWorld(t, cluster, dir, name), host)
+			})
+		}
+	}
+}
+
+func finishesAnItem(w *world, host, flags string) {
+	w.operator.run(`raftboard post claims/greet '"Grüße 🌍"'`)
+	s := w.newSeat().signIn(w.board, "worker").useModel(host, func(a *agent) {
+		grant := a.call("bb_claim", object{"next": "claims/*"})
+		a.complete(a.expect(grant, leaseLine), "read "+a.expect(grant, `Grüße \S`))
+	})
+	s.run(s.configure(host, flags))
+	w.operator.expect("raftboard results 'claims/*' -o json", `read Grüße 🌍`)
+}
+
+// The configuration names another agent, and no cluster or board. So only the worker's variables can lead to the item.
+func passesOnTheWorkersVariables(w *world, host string) {
+	w.operator.run(`raftboard post claims/a 1 && raftboard post claims/b 2`)
+	s := w.newSeat()
+	s.useModel(host, func(a *agent) {
+		given, got := s.variablesOf(isHost), s.variablesOf(isBridge)
+		if !slices.Contains(given, "RAFTBOARD_KEY=claims/a") || !slices.Equal(given, got) {
+			a.fail("the worker set\n%q\nbut the bridge has\n%q", given, got)
+		}
+		a.complete(a.must("bb_claim", object{"next": "claims/*"}, `(?s)claimed claims/a .*`+leaseLine), "finished by the agent")
+	})
+	command := s.configure(host, "--as scout")
+	s.write("token", w.token(w.board, "worker"))
+	s.run("raftboard work 'claims/a*' --require-finish --until-empty --max-attempts 1 -b " + w.board + " --endpoints " + strings.Join(w.cluster.Endpoints(0), ",") +
+		" --cacert " + w.cluster.CACert + " --token-file ../token -- " + command)
+	w.operator.expect("raftboard results claims/a -o json", `finished by the agent`)
+	w.operator.expect("raftboard claims --free", `claims/b`)
+}
+
+func isBridge(args []string) bool { return len(args) > 1 && args[1] == "mcp" }
+
+func isHost(args []string) bool {
+	return filepath.Base(args[0]) != "raftboard" && slices.Contains(args, prompt)
+}
+
+// variablesOf lists raftboard's variables that are not empty, in a process of this seat.
+func (s *seat) variablesOf(is func(args []string) bool) []string {
+	processes, _ := filepath.Glob("/proc/[0-9]*")
+	for _, process := range processes {
+		args, _ := os.ReadFile(process + "/cmdline") // a process may have ended
+		data, _ := os.ReadFile(process + "/environ")
+		if env := strings.Split(string(data), "\x00"); slices.Contains(env, "HOME="+s.home) && is(strings.Split(string(args), "\x00")) {
+			slices.Sort(env)
+			return slices.DeleteFunc(env, func(v string) bool { return !strings.HasPrefix(v, "RAFTBOARD_") || strings.HasSuffix(v, "=") })
+		}
+	}
+	return nil
+}
+
+func explainsTheSandbox(w *world, host string) {
+	post := object{"cmd": "raftboard post claims/a 1", "login": false, "yield_time_ms": 30000}
+	var advice string
+	s := w.newSeat().signIn(w.board, "worker").useModel(host, func(a *agent) {
+		if answer := a.hostTool("exec_command", post); advice == "" {
+			advice = a.expect(answer, `a sandbox or firewall .*\(in Codex: (.*)\)`)
+		}
+	})
+	s.run("codex exec '" + prompt + "'")
+	s.run("codex exec " + advice + " '" + prompt + "'")
+	w.operator.expect("raftboard claims --free", `claims/a`)
+}
