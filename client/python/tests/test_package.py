@@ -54,7 +54,7 @@ def test_it_installs_without_an_index_and_runs_the_first_example_of_the_manual(s
     assert run(sys.executable, "-S", "-c", code, cwd=tmp_path, PYTHONPATH=str(site), **variables) == output
 
 
-@pytest.mark.parametrize("name", ["Board", "Lease", "PhaseLock"])
+@pytest.mark.parametrize("name", ["Board", "Lease", "Lock", "PhaseLock"])
 def test_both_clients_have_the_same_methods(name):
     def public(name):
         return {member for member in dir(getattr(raftboard, name)) if not member.startswith("_")}

@@ -219,7 +219,7 @@ def test_calls_and_waits_get_past_a_hung_node(cluster):
     assert values(client(cluster, first=hung), "facts/hung") == [1, 2]
 
 
-def test_threads_a_watch_a_lease_and_a_waiting_claim_survive_a_killed_leader(cluster):
+def test_threads_a_watch_a_lease_a_lock_and_waits_survive_a_killed_leader(cluster):
     leader = cluster.leader()
     board = client(cluster, first=leader)
     watch = board.watch("facts/kill")
@@ -233,12 +233,19 @@ def test_threads_a_watch_a_lease_and_a_waiting_claim_survive_a_killed_leader(clu
         with board.claim("claims/kill", wait=120) as lease:
             return lease.outcome
 
-    with ThreadPoolExecutor(8) as pool, board.claim("claims/kill"):
+    def wait_for_paths():
+        with board.lock("src/a.go", wait=120) as lock:
+            return lock.outcome
+
+    with ThreadPoolExecutor(10) as pool, board.claim("claims/kill"), board.lock("src") as lock:
+        locking, asking = pool.submit(wait_for_paths), pool.submit(board.ask, "human", "Done?", wait=120)
         waiting, watching = pool.submit(wait_in_line), pool.submit(list, islice(watch, 200))
         versions = list(pool.map(write, range(200)))
-        assert not waiting.done()
+        assert lock.heartbeat() and not waiting.done() and not locking.done()
+        with cluster.operator() as person:
+            person.reply(next(person.questions(wait=60)).number, "Yes.", person=True)
     cluster.start(leader)
-    assert waiting.result() == "ok"
+    assert (waiting.result(), locking.result(), asking.result().text) == ("ok", "ok", "Yes.")
     assert sorted(versions) == [event.version for event in watching.result()] == list(range(1, 201))
     assert sorted(values(board, "facts/kill")) == list(range(200))
 

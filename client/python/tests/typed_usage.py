@@ -2,7 +2,7 @@
 
 from typing import assert_type
 
-from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Result, Retried, Rule, Steered
+from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Lock, Message, Result, Retried, Rule, Steered
 
 
 def blocking(board: Board) -> None:
@@ -12,6 +12,10 @@ def blocking(board: Board) -> None:
     with board.claim(next="claims/*") as lease:
         assert_type(lease.complete(1), Result)
         assert_type(lease.retried, Retried | None)
+        with lease.lock("src") as lock:
+            assert_type(lock, Lock)
+    assert_type(next(board.inbox()), Message)
+    assert_type(board.ask("human", "May I?"), Message | None)
     assert_type(board.cancel("claims/*", reason="wrong prompt"), Steered)
     assert_type(board.limit_queue("claims/*", rate="100/m"), list[Rule])
     board.set("draft", 1, if_version="1")  # type: ignore[arg-type]

@@ -1,12 +1,14 @@
 """The client for raftboard. Start with `Board`, or with `AsyncBoard` under asyncio."""
 
 from ._backlog import Item, Posted
-from ._blocking import Board, Lease, PhaseLock, Watch
+from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
 from ._causes import RetryAfter, StopWork
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
-from ._lease import AsyncLease
+from ._inbox import Agent, Message, News, Sent
+from ._lease import AsyncLease, AsyncLock
+from ._locks import Unlocked
 from ._phases import AsyncPhaseLock
 from ._records import (
     Attempt,
@@ -17,6 +19,7 @@ from ._records import (
     Invalidation,
     ItemResult,
     Need,
+    PathLock,
     Phase,
     PhaseConflict,
     Result,
@@ -30,8 +33,10 @@ from ._watch import AsyncWatch
 from ._worker import Stuck, WorkSummary
 
 __all__ = [
+    "Agent",
     "AsyncBoard",
     "AsyncLease",
+    "AsyncLock",
     "AsyncPhaseLock",
     "AsyncWatch",
     "Attempt",
@@ -52,9 +57,13 @@ __all__ = [
     "ItemResult",
     "Lease",
     "LeaseLost",
+    "Lock",
+    "Message",
     "Need",
+    "News",
     "NotDone",
     "NotFound",
+    "PathLock",
     "Phase",
     "PhaseConflict",
     "PhaseLock",
@@ -66,6 +75,7 @@ __all__ = [
     "Retried",
     "RetryAfter",
     "Rule",
+    "Sent",
     "SharedFile",
     "Standing",
     "Standings",
@@ -74,6 +84,7 @@ __all__ = [
     "Stuck",
     "Unavailable",
     "UnknownOutcome",
+    "Unlocked",
     "Watch",
     "WorkSummary",
 ]

@@ -11,7 +11,7 @@ from ._causes import StopWork
 from ._client import Client
 from ._engine import BlockingRunner, Coro, drive
 from ._jobs import JobThreads
-from ._lease import AsyncLease, Grant, ItemGrant
+from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
 from ._watch import AsyncWatch
@@ -88,6 +88,12 @@ class _BlockingGrant(Grant):
     wait_lost = _call(AsyncLease.wait_lost)
 
 
+class Lock(PathGrant, _BlockingGrant):
+    """A lock on paths, which is renewed in the background. It is false if it was not granted."""
+
+    heartbeat = _call(AsyncLock.heartbeat)
+
+
 class Lease(ItemGrant, _BlockingGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
@@ -95,6 +101,7 @@ class Lease(ItemGrant, _BlockingGrant):
     fail = _call(AsyncLease.fail)
     release = _call(AsyncLease.release)
     heartbeat = _call(AsyncLease.heartbeat)
+    lock = _enter(AsyncLease.lock, Lock)
     detach = _call(AsyncLease.detach)
 
 
@@ -181,6 +188,20 @@ class Board(Client):
     notice = _call(AsyncBoard.notice)
     tools = _call(AsyncBoard.tools)
     call_tool = _call(AsyncBoard.call_tool)
+
+    send = _call(AsyncBoard.send)
+    reply = _call(AsyncBoard.reply)
+    ask = _call(AsyncBoard.ask)
+    answers = _iterate(AsyncBoard.answers)
+    inbox = _iterate(AsyncBoard.inbox)
+    questions = _iterate(AsyncBoard.questions)
+    mark_read = _call(AsyncBoard.mark_read)
+    news = _call(AsyncBoard.news)
+    who = _call(AsyncBoard.who)
+
+    lock = _enter(AsyncBoard.lock, Lock)
+    unlock = _call(AsyncBoard.unlock)
+    locks = _iterate(AsyncBoard.locks)
 
     plan_digest = _call(AsyncBoard.plan_digest)
     post_digest = _call(AsyncBoard.post_digest)

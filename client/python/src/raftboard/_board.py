@@ -5,7 +5,9 @@ from typing import Any, Literal, Self
 
 from ._agents import AgentCalls
 from ._deliberation import DeliberationCalls
+from ._inbox import InboxCalls
 from ._keys import KeyCalls
+from ._locks import LockCalls
 from ._phases import PhaseCalls
 from ._queue import QueueCalls
 from ._records import Object, encode
@@ -17,7 +19,16 @@ from ._watch import AsyncWatch
 
 
 class AsyncBoard(
-    KeyCalls, QueueCalls, SteeringCalls, RuleCalls, ResultCalls, PhaseCalls, AgentCalls, DeliberationCalls
+    KeyCalls,
+    QueueCalls,
+    SteeringCalls,
+    RuleCalls,
+    ResultCalls,
+    PhaseCalls,
+    AgentCalls,
+    InboxCalls,
+    LockCalls,
+    DeliberationCalls,
 ):
     """A board for asyncio. Any number of tasks and event loops may share one."""
 

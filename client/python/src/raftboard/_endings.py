@@ -1,4 +1,4 @@
-"""Learns between renewals that the board has cancelled an item or ended its attempt."""
+"""Learns between renewals that the board has cancelled an item, ended its attempt or taken a lock away."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from weakref import WeakSet
 
 from ._engine import log, now
-from ._errors import HALTS, Error, LeaseLost, is_unknown_to_node
+from ._errors import Error, is_unknown_to_node
 from ._records import Object
 
 if TYPE_CHECKING:
@@ -39,13 +39,16 @@ class Endings:
                 return
             for start in range(0, len(held), LEASES_PER_REQUEST):
                 if now() >= self._quiet_until:
-                    await self._check({hold.grant["lease"]: hold for hold in held[start : start + LEASES_PER_REQUEST]})
+                    await self._check(held[start : start + LEASES_PER_REQUEST])
 
-    async def _check(self, holds: dict[str, "Hold"]) -> None:
+    async def _check(self, held: list["Hold"]) -> None:
+        holds: dict[str, list[Hold]] = {}
+        for hold in held:  # Nested locks of an item can have one handle.
+            holds.setdefault(hold.grant["lease"], []).append(hold)
         try:
             for row in (await self._ask(list(holds)))["ended"]:
-                if row["cause"] in HALTS:  # A renewal reports the other causes, with the board's own words.
-                    await holds[row["lease"]].refused(LeaseLost.halt(row["key"], row["cause"]))
+                for hold in holds[row["lease"]]:
+                    await hold.notice(row)
         except Error as error:  # The renewals report an outage or a refused credential.
             if is_unknown_to_node(error):
                 self._quiet_until = now() + ASK_OLD_NODE_AFTER

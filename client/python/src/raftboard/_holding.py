@@ -25,7 +25,12 @@ TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
 
 # A claim does not wait on after these outcomes with these fields.
-FINAL_ANSWERS = ("not_ready", "cancelled"), ("not_ready", "assigned"), ("timeout", "finished")
+FINAL_ANSWERS = (
+    ("not_ready", "cancelled"),
+    ("not_ready", "assigned"),
+    ("not_ready", "deadlock"),
+    ("timeout", "finished"),
+)
 
 Cause = TypeVar("Cause", bound=BaseException | None)
 
@@ -117,10 +122,18 @@ class Hold:
             if not self.ending:  # Otherwise the holder's own request may have ended the lease.
                 await self.refused(error)
             raise
-        self.expires = max(self.expires, sent + (extend or self.ttl))
+        self.expires = max(self.expires, sent + (extend or self._lifetime(answer)))
         if (extend or self.ttl) >= self.ttl:
             self.renewed = sent
         return answer
+
+    def _lifetime(self, renewal: Object) -> float:
+        return self.ttl
+
+    async def notice(self, ending: Object) -> None:
+        """Take in an ending that was read between renewals. A renewal reports other causes, in the board's words."""
+        if ending["cause"] in HALTS:
+            await self.refused(LeaseLost.halt(ending["key"], ending["cause"]))
 
     async def refused(self, error: LeaseLost) -> None:
         if how := OWN_CAUSES.get(error.cause):
@@ -203,6 +216,8 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
 class Claim:
     """One attempt to get leases, and all that it leaves on the board."""
 
+    route = "claims"
+
     def __init__(self, session: Session, **body: object) -> None:
         self.session, self.body = session, body
         self.answer: Object = {}
@@ -248,7 +263,7 @@ class Claim:
             try:
                 await self._wait(min(left, MAX_WAIT))
             except Error as error:
-                if not isinstance(error, LeaseLost) and error.code not in ("limit_waits", "loop_ended"):
+                if not self._waits_on_after(error):
                     raise
                 if error.code != "limit_waits":
                     await self._close_loop()
@@ -257,6 +272,9 @@ class Claim:
                 failures += 1
         await asyncio.gather(*(hold.start() for hold in self.holds))
 
+    def _waits_on_after(self, error: Error) -> bool:
+        return isinstance(error, LeaseLost) or error.code in ("limit_waits", "loop_ended")
+
     @property
     def _worth_waiting(self) -> bool:
         outcome = self.answer["outcome"]
@@ -264,7 +282,7 @@ class Claim:
 
     async def _ask(self) -> None:
         with needs_new_node():
-            await self._send(post("claims", **self.body))
+            await self._send(post(self.route, **self.body))
 
     async def _send(self, request: Request) -> None:
         """Keep a request that may have been granted something, so that `close` can find out."""
@@ -280,7 +298,7 @@ class Claim:
             # After a failover the board may begin the wait anew.
             async with asyncio.timeout(wait + PARTING_TIME):
                 await self._request(
-                    replace(post("claims", **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
+                    replace(post(self.route, **self.body, loop=self._loop, wait_ms=millis(wait)), wait=wait)
                 )
         except TimeoutError:
             await self._close_loop()

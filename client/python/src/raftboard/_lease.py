@@ -1,14 +1,15 @@
 """A lease as its holder sees it."""
 
 import asyncio
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from typing import Any
 
 from ._engine import Runner, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node
 from ._holding import Hold, failure_reason, release_later, retry_delay
-from ._records import Attempt, Need, Object, Result, Retried, encode, given, millis
+from ._locking import ItemLockClaim, LockClaim, Paths
+from ._records import Attempt, Need, Object, PathLock, Result, Retried, encode, given, millis
 from ._session import Request, post
 
 
@@ -128,6 +129,43 @@ class AsyncGrant(Grant):
         return self.lost
 
 
+class PathGrant(Grant):
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.paths!r} outcome={self.outcome} generation={self.generation}>"
+
+    @property
+    def paths(self) -> list[str]:
+        """The paths that were granted, as the board spells them."""
+        return [row["path"] for row in self.json["locks"]] if self else []
+
+    @property
+    def in_the_way(self) -> list[PathLock]:
+        """The first few locks and earlier requests that kept the paths from being granted."""
+        return [] if self else [PathLock.parse(row) for row in self.json.get("locks", ())]
+
+    @property
+    def deadlock(self) -> bool:
+        """Whether the wait was refused because the holder waits for a path that this item has locked."""
+        return self.json.get("field") == "deadlock"
+
+
+class AsyncLock(PathGrant, AsyncGrant):
+    """A lock on paths, which is renewed in the background. It is false if it was not granted."""
+
+    async def heartbeat(self) -> Result:
+        """Renew the lock now, or raise LeaseLost. Call this before a step that you cannot undo."""
+        self.check()
+        return Result.parse(await self._run(self._held.renew()))
+
+
+@asynccontextmanager
+async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[AsyncLock]:
+    async with claim.scope(run):
+        await run(claim.acquire(wait))
+        hold = claim.holds[0] if claim.holds else None
+        yield AsyncLock(claim.answer, hold, run)
+
+
 class AsyncLease(ItemGrant, AsyncGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
@@ -176,6 +214,10 @@ class AsyncLease(ItemGrant, AsyncGrant):
             raise ValueError("extend must be a positive number of seconds")
         self.check()
         return Result.parse(await self._run(self._held.renew(extend)))
+
+    def lock(self, paths: Paths, *, wait: float = 0) -> AbstractAsyncContextManager[AsyncLock]:
+        """Lock paths for this item, as `board.lock` does. The lock ends with the lease at the latest."""
+        return hold_lock(ItemLockClaim(self._held.session, paths, self.handle, self._held), wait, self._run)
 
     async def detach(self) -> str:
         """Stop renewing the lease without ending it, and return its handle for whoever continues."""

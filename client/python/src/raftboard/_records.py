@@ -258,3 +258,15 @@ class SharedFile(Record):
     author: str
     path: str = ""
     text: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PathLock(Record):
+    """A lock on a path, or with `waiting`, a request in line for it. `item` is the item that it is for."""
+
+    path: str
+    holder: str
+    generation: int = 0
+    item: str = ""
+    since: str = ""
+    waiting: bool = False

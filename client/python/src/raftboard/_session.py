@@ -3,6 +3,7 @@
 import asyncio
 import secrets
 import ssl
+from collections import Counter
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field
@@ -77,6 +78,8 @@ class Session:
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self.phases_read: dict[str, int] = {}
         self.holds: WeakValueDictionary[tuple[str, int], Hold] = WeakValueDictionary()  # By key and generation.
+        self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
+        self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.endings = Endings(self._ask_endings)
         self._rev = 0  # The highest that an answer has shown.
         self._went_back: Object | None = None

@@ -1,0 +1,201 @@
+"""Messages by name, questions to a person, news, and who is on the board."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Self
+
+from ._client import Client
+from ._engine import log, now
+from ._errors import Error, RateLimited, Unavailable, needs_new_node
+from ._records import Object, Record, Result, millis
+from ._session import Request, get, post
+from ._watch import POLL_TIME
+
+MAX_AGENTS = 1000  # Of one answer.
+
+
+@dataclass(frozen=True, kw_only=True)
+class Sent(Record):
+    """A message that was sent. `absent` names the recipients that have left, or that the board does not know."""
+
+    message: int
+    absent: list[str] = field(default_factory=list, hash=False)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Message(Record):
+    """A message of an inbox. `text` is what the transcript has, so it begins with a mention of each recipient."""
+
+    number: int
+    sender: str
+    to: list[str] = field(hash=False)
+    text: str
+    at: str
+    reply_to: int = 0
+    person: bool = False
+
+    @classmethod
+    def parse(cls, members: Object) -> Self:
+        return replace(super().parse(members | {"number": members["message"], "sender": members["from"]}), json=members)
+
+
+@dataclass(frozen=True, kw_only=True)
+class News(Record):
+    """What you should hear of. It is true if something is fresh, and `unread` counts messages until they are read.
+
+    `sent_back` has the `key` of each of your results that was sent back, and `by` whom. `plan` has the
+    `key`, `version` and `author` of each change that others made to the plan or the objective.
+    """
+
+    rev: int
+    fresh: bool
+    unread: int
+    senders: list[str] = field(hash=False)
+    sent_back: list[Object] = field(hash=False)
+    plan: list[Object] = field(hash=False)
+    more_sent_back: int = 0
+    more_plan: int = 0
+
+    def __bool__(self) -> bool:
+        return self.fresh
+
+
+@dataclass(frozen=True, kw_only=True)
+class Agent(Record):
+    """Somebody on the board. `status` is asking, working, waiting, idle or gone. Each list has the first ten."""
+
+    name: str
+    status: str
+    items: list[str] = field(hash=False)
+    held: int
+    paths: list[str] = field(hash=False)
+    locks: int
+    waits_for: list[str] = field(hash=False)
+    waits_for_paths: list[str] = field(hash=False)
+    unread: int
+    sessions: int
+    question: int = 0
+    last_seen: str = ""
+
+
+def _check_wait(wait: float) -> None:
+    if not wait >= 0:
+        raise ValueError("wait must be 0 or more seconds")
+
+
+class InboxCalls(Client):
+    async def send(
+        self,
+        to: str | Sequence[str],
+        text: str,
+        *,
+        reply_to: int | None = None,
+        person: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Sent:
+        """Put a message into the inbox of one name or several. "human" reaches a person. Messages are not private."""
+        request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
+        with needs_new_node():
+            sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
+        if sent.absent:
+            log.warning(
+                "nobody called %s is here: message %d waits in that inbox", " or ".join(sent.absent), sent.message
+            )
+        return sent
+
+    async def reply(self, message: int, text: str, *, person: bool = False, idempotency_key: str | None = None) -> Sent:
+        """Answer the message with this number. Its author gets the answer."""
+        return await self.send((), text, reply_to=message, person=person, idempotency_key=idempotency_key)
+
+    async def ask(self, to: str | Sequence[str], text: str, *, wait: float = 600) -> Message | None:
+        """Send a message and return the first answer, or None after `wait` seconds.
+
+        An answer also arrives in your inbox, so one that comes too late is not lost.
+        """
+        _check_wait(wait)
+        sent = await self.send(to, text)
+        page = await self._poll("inbox", {"answers_to": sent.message, "limit": 1}, wait, _has_messages)
+        return Message.parse(page["messages"][0]) if page["messages"] else None
+
+    def answers(self, message: int, *, wait: float = 0) -> AsyncIterator[Message]:
+        """Iterate over what others have answered to a message, until `wait` seconds pass without another answer."""
+        return self._messages("inbox", {"answers_to": message}, wait)
+
+    def questions(self, *, wait: float = 0) -> AsyncIterator[Message]:
+        """Iterate over the messages to "human" that nobody has answered, until `wait` seconds pass without another."""
+        return self._messages("questions", {}, wait)
+
+    async def inbox(
+        self, *, wait: float = 0, peek: bool = False, after: int | None = None, of: str | None = None
+    ) -> AsyncIterator[Message]:
+        """Iterate over your unread messages, the oldest first, until `wait` seconds pass without another.
+
+        A message is marked as read when your loop asks for the next one. So after a crash, an exception
+        or a `break`, it comes again, unless you have passed it to `mark_read`.
+
+        `peek` marks nothing. Nor does `after`, which begins behind that message whether it was read or
+        not, or `of`, which reads the inbox of another name.
+        """
+        async for message in self._messages("inbox", {"after": after, "name": of}, wait):
+            yield message
+            if not peek and after is None and of is None:
+                await self.mark_read(message.number)
+
+    async def mark_read(self, through: int = 0, *, news: int = 0) -> Result:
+        """Mark your messages as read up to the number `through`, or your news up to the revision `news`."""
+        with needs_new_node():
+            return Result.parse(await self._accepted(post("inbox/read", through=through, through_rev=news)))
+
+    async def news(self, *, wait: float = 0, peek: bool = False) -> News:
+        """Return what has happened since the last call under your name, and wait if nothing has.
+
+        With `peek`, the news stays fresh until you call `mark_read(news=news.rev)`.
+        """
+        _check_wait(wait)
+        news = News.parse(await self._poll("news", {}, wait, lambda answer: answer["fresh"]))
+        if news and not peek:
+            await self.mark_read(news=news.rev)
+        return news
+
+    async def who(self) -> list[Agent]:
+        """List who is on the board or has left it within the last hour, and what each one does."""
+        with needs_new_node():
+            answer = await self._send(get("who", limit=MAX_AGENTS))
+        if answer["total"] > len(answer["agents"]):
+            log.warning("who lists the %d of %d agents that were seen last", len(answer["agents"]), answer["total"])
+        return [Agent.parse(row) for row in answer["agents"]]
+
+    async def _accepted(self, request: Request) -> Object:
+        answer = await self._send(request)
+        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
+            raise Error(answer)
+        return answer
+
+    async def _messages(self, path: str, query: Object, wait: float) -> AsyncIterator[Message]:
+        _check_wait(wait)
+        while rows := (await self._poll(path, query, wait, _has_messages))["messages"]:
+            for row in rows:
+                yield Message.parse(row)
+            query = query | {"after": rows[-1]["message"]}
+
+    async def _poll(self, path: str, query: Object, wait: float, enough: Callable[[Object], bool]) -> Object:
+        """Repeat a long poll until its answer is enough or the wait is over. The wait outlasts an outage."""
+        deadline = now() + wait
+        while True:
+            step = max(0, min(POLL_TIME, deadline - now()))
+            try:
+                with needs_new_node():
+                    answer = await self._send(Request("GET", path, query=query | {"wait_ms": millis(step)}, wait=step))
+            except (Unavailable, RateLimited) as error:
+                if now() >= deadline:
+                    raise
+                log.warning("the wait goes on after an error: %s", error)
+                await self._run(asyncio.sleep(1))
+                continue
+            if enough(answer) or now() >= deadline:
+                return answer
+
+
+def _has_messages(page: Object) -> bool:
+    return bool(page["messages"])

@@ -1,0 +1,78 @@
+"""Locks on paths, with which agents keep off each other's files."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
+from pathlib import PurePath
+
+from ._client import Client
+from ._engine import log
+from ._errors import needs_new_node
+from ._lease import AsyncLock, hold_lock
+from ._locking import ItemLockClaim, LockClaim, Paths, path_list
+from ._records import PathLock, Record, millis
+from ._session import get, post
+
+
+@dataclass(frozen=True, kw_only=True)
+class Unlocked(Record):
+    """What `unlock` did. It is false if it ended no lock. `held_by_others` lists the first few that it left."""
+
+    count: int
+    held_by_others: list[PathLock] = field(hash=False)
+
+    def __bool__(self) -> bool:
+        return self.count > 0
+
+
+class LockCalls(Client):
+    @asynccontextmanager
+    async def lock(
+        self, paths: Paths, *, wait: float = 0, ttl: float | None = None, lease: str | None = None
+    ) -> AsyncIterator[AsyncLock]:
+        """Hold one path or several, all or none, for the length of a `with` block.
+
+        Paths are relative to the repository's top, and a directory covers what is below it. The block
+        also runs if the lock was not granted, so test it with `if`. If the lock was lost meanwhile,
+        leaving the block raises LeaseLost.
+
+        Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
+        handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no
+        `ttl`, and does not exclude the item's other locks.
+        """
+        claim: LockClaim
+        if lease is None:
+            claim = LockClaim(self._session, paths, ttl_ms=millis(ttl))
+        elif ttl is None:
+            claim = ItemLockClaim(self._session, paths, lease)
+        else:
+            raise ValueError("a lock for an item lasts as long as its lease: leave ttl out")
+        async with hold_lock(claim, wait, self._run) as lock:
+            yield lock
+
+    async def unlock(self, paths: Paths, *, force: bool = False) -> Unlocked:
+        """End all locks that your name holds on and below these paths, in whichever process. "." covers all.
+
+        A block unlocks its own paths, so this is for those of a program that has crashed. `force` also
+        ends the locks of others, and takes the role orchestrator or operator.
+        """
+        request, count = post("locks/release", paths=path_list(paths), force=force), 0
+        while True:
+            with needs_new_node():
+                answer = await self._send(request)
+            count += answer.get("unlocked", 0)
+            if not answer.get("has_more"):
+                break
+        others = [PathLock.parse(row) for row in answer.get("locks", ())]
+        if others:
+            log.warning("unlock has left the locks of others, such as that of %s", others[0].holder)
+        return Unlocked(json=answer, count=count, held_by_others=others)
+
+    async def locks(
+        self, *paths: str | PurePath, holder: str | None = None, waiting: bool = False
+    ) -> AsyncIterator[PathLock]:
+        """Iterate over all locks, or those on, above or below some paths. `waiting` gives the line instead."""
+        request = get("locks", path=path_list(paths), holder=holder)
+        with needs_new_node():
+            async for row in self._rows(request, "waiting" if waiting else "locks"):
+                yield PathLock.parse(row)
