@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"raftboard/internal/gateway/lease"
 	"raftboard/transport/clustertest"
 )
 
@@ -69,7 +68,7 @@ func TestNewsIsFreshOnceAndFollowsAnAgentToItsNextLoop(t *testing.T) {
 	runCluster(t, clustertest.Options{Nodes: 3}, func(t *testing.T, c *session) {
 		ann := c.with("Raftboard-Agent: ann")
 		ann.call(200, "GET /news", "").want(`{"fresh":false,"lost":[]}`)
-		time.Sleep(lease.AgentTTL + time.Minute)
+		ann.call(200, "DELETE /loops/"+ann.call(200, "POST /loops", `{"nonce":"ann"}`).text("loop"), "")
 		c.call(200, "POST /items", itemA)
 		ann.at(1).call(200, "POST /claims", claimNext)
 		c.call(200, "POST /items/cancel", `{"key":"claims/a"}`)
