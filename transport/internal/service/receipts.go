@@ -239,6 +239,9 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 			all = append(all, showingMessages(row.Message)...)
 		}
 	case *wirepb.ReadResponse_Inbox:
+		if request.GetInbox().GetQuestions() {
+			break // every dashboard polls these for its count, whether or not it shows them
+		}
 		for _, row := range a.Inbox.Rows {
 			all = append(all, showingMessages(row.Message)...)
 		}
