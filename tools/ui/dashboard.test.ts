@@ -6,6 +6,7 @@ import { after, test } from "node:test";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
 import { steeringTests } from "./steering.ts";
+import { teamTests } from "./team.ts";
 import { audit, button, confirm, follow, go, open, see } from "./user.ts";
 
 // The demo runs beside the first tests, because it waits before its first failover.
@@ -147,6 +148,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
 });
 
 steeringTests();
+teamTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");

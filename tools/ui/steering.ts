@@ -219,5 +219,11 @@ export function steeringTests() {
       assert.equal(await page.getByRole("button", { name: /^(Cancel|Edit)/, includeHidden: true }).count(), 0);
       await confirm(page, outcome);
     }
+    for (const screen of ["questions", "inbox", "locks", "agents"]) {
+      await go(page, `default/${screen}`);
+      await see(page, "need feature level 3, and this cluster is at level 2");
+      assert.equal(await page.getByRole("button", { name: /message/i }).count(), 0);
+    }
+    await see(page, "scout");
   });
 }

@@ -131,13 +131,40 @@ type Message = Mark & {
   desk: string;
   sequence: number;
   parent: number | null;
-  author: { id: string; label?: string };
+  author: { id: string; kind: string; label?: string };
   content: string;
   kind: string;
   time: string;
   replies: number;
   superseded_by?: number;
   archived_by?: number;
+};
+type Letter = Mark & {
+  message: number;
+  from: string;
+  text: string;
+  reply_to?: number;
+  person?: boolean;
+  superseded_by?: number;
+  archived_by?: number;
+  desk: string;
+  at: string;
+};
+type Letters = { messages: Letter[]; more: number; read_through: number };
+type PathLock = { path: string; holder: string; generation?: number; item?: string; since?: string; expires_in_ms?: number };
+type Agent = {
+  name: string;
+  status: string;
+  items: string[];
+  held: number;
+  paths: string[];
+  locks: number;
+  waits_for: string[];
+  waits_for_paths: string[];
+  question?: number;
+  unread: number;
+  sessions: number;
+  last_seen?: string;
 };
 type SharedFile = { id: string; path: string; version: number; author: string };
 type ClusterNode = {
@@ -201,5 +228,11 @@ type Session = {
   counts?: Counts;
   cluster?: Cluster;
   offline: boolean;
+  /** The oldest open questions to a person, how many are open, and how many messages the user has not read. */
+  questions: Loaded<Letters>;
+  asked: number;
+  unread: number;
   ask: (question: Question) => void;
+  /** Shows a short message about what an action did. */
+  tell: (message: string) => void;
 };

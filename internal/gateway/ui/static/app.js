@@ -4,19 +4,24 @@ import { Dialog } from "./dialog.js";
 import { visible } from "./format.js";
 import { SessionContext, useLive, useSession, useWindowEvent } from "./live.js";
 import { currentRoute, href } from "./route.js";
+import { Agents } from "./screens/agents.js";
 import { ClusterScreen } from "./screens/cluster.js";
 import { Connect } from "./screens/connect.js";
 import { Events } from "./screens/events.js";
 import { Failures } from "./screens/failures.js";
 import { Files } from "./screens/files.js";
+import { Inbox } from "./screens/inbox.js";
 import { Item } from "./screens/item.js";
 import { Items } from "./screens/items.js";
+import { Locks } from "./screens/locks.js";
 import { Login } from "./screens/login.js";
 import { Now } from "./screens/now.js";
 import { Phases } from "./screens/phases.js";
+import { Questions } from "./screens/questions.js";
 import { Queues } from "./screens/queues.js";
 import { Transcript } from "./screens/transcript.js";
 import { Workers } from "./screens/workers.js";
+import { countText, usePending } from "./team.js";
 import { useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { h, render } from "./third_party/preact.js";
 import { empty, html, problem, select } from "./widgets.js";
@@ -24,11 +29,20 @@ import { empty, html, problem, select } from "./widgets.js";
 // A screen with an icon is in the menu, unless it needs a feature that the board or the token lacks.
 const SCREENS = [
   { title: "Now", view: Now, icon: "M2 10h4l2-6 4 12 2-6h4" },
+  { title: "Questions", view: Questions, feature: "transcript", icon: "M6.5 7a3.5 3.5 0 1 1 5.2 3c-1.2.7-1.7 1.3-1.7 2.7M10 16.5h.1" },
+  { title: "Inbox", view: Inbox, feature: "transcript", icon: "M3 5h14v10H3zM3 5l7 6 7-6" },
   { title: "Items", view: Items, icon: "M7 5h10M7 10h10M7 15h10M3 5h.1M3 10h.1M3 15h.1" },
   { title: "Item", view: Item },
   { title: "Queues", view: Queues, feature: "lease", icon: "M3 6h8M15 6h2M3 14h2M9 14h8M13 4a2 2 0 1 0 .01 0M7 12a2 2 0 1 0 .01 0" },
   { title: "Failures", view: Failures, feature: "lease", icon: "M10 3l8 14H2zM10 8v4M10 14.5h.1" },
   { title: "Workers", view: Workers, feature: "lease", icon: "M10 3a3 3 0 1 0 .01 0M4 17a6 5 0 0 1 12 0" },
+  {
+    title: "Agents",
+    view: Agents,
+    wholeBoard: true,
+    icon: "M7 4a2.5 2.5 0 1 0 .01 0M2 16a5 4.5 0 0 1 10 0M13 4a2.5 2.5 0 0 1 0 5M14 12a4 4 0 0 1 4 4",
+  },
+  { title: "Locks", view: Locks, feature: "lease", wholeBoard: true, icon: "M4 9h12v8H4zM7 9V6a3 3 0 0 1 6 0v3" },
   { title: "Events", view: Events, icon: "M10 3a7 7 0 1 0 .01 0M10 6v4l3 2" },
   { title: "Phases", view: Phases, feature: "phase", icon: "M2 8h5v4H2zM13 3h5v4h-5zM13 13h5v4h-5zM7 10h3M13 5h-3v10h3" },
   { title: "Transcript", view: Transcript, feature: "transcript", icon: "M3 4h14v10H9l-4 3v-3H3z" },
@@ -46,12 +60,17 @@ function applyTheme(theme) {
 const savedTheme = () => localStorage.getItem("theme") ?? "system";
 const focusHeading = () => document.querySelector("h1")?.focus();
 
+/** @param {number} count @param {string} tone */
+const menuCount = (count, tone) => count > 0 && html` <span class="count ${tone}">${countText(count)}</span>`;
+
 /** @param {{screen: string}} props */
 function Sidebar({ screen }) {
-  const { board, cluster, counts, me, scope } = useSession();
+  const { board, cluster, counts, me, scope, asked, unread } = useSession();
+  /** @type {Record<string, unknown>} */
+  const pending = { questions: menuCount(asked, "bad"), inbox: menuCount(unread, "busy") };
   /** @param {string} feature */
   const lacks = (feature) => counts?.without.includes(feature) || (scope && feature !== "lease");
-  const menu = SCREENS.filter(({ icon, feature }) => icon && !(feature && lacks(feature)));
+  const menu = SCREENS.filter(({ icon, feature, wholeBoard }) => icon && !(feature && lacks(feature)) && !(wholeBoard && scope));
   const current = screen === "item" ? "items" : screen;
   return html`<header class="sidebar">
     <button class="skip" onClick=${focusHeading}>Skip to the content</button>
@@ -60,7 +79,7 @@ function Sidebar({ screen }) {
     ${scope && select("Token scope", me?.keys ?? [], scope, (chosen) => location.assign(href(current, { scope: chosen })))}
     <nav aria-label="Screens">${menu.map(
       ({ name, title, icon }) => html`
-      <a href=${href(name)} aria-current=${name === current && "page"}><svg viewBox="0 0 20 20" aria-hidden="true"><path d=${icon} /></svg>${title}</a>`,
+      <a href=${href(name)} aria-current=${name === current && "page"}><svg viewBox="0 0 20 20" aria-hidden="true"><path d=${icon} /></svg>${title}${pending[name]}</a>`,
     )}
     </nav>
     <div class="account">
@@ -94,6 +113,7 @@ function Dashboard({ onRefused }) {
   const cluster = useLive((get) => get("/cluster"), [], { everyMs: 2000 });
   /** @type {Loaded<Counts>} */
   const { data: counts, error } = useLive((get) => get("counts"), []);
+  const { questions, asked, unread } = usePending(me, counts);
   const { view, title = "Not found" } = SCREENS.find(({ name }) => name === screen) ?? {};
   const heading = (screen === "item" && visible(params.key)) || title;
   const shownHeading = useRef(heading);
@@ -103,10 +123,10 @@ function Dashboard({ onRefused }) {
     if (!location.hash && me?.boards) location.replace(`#/${me.boards[0]}/now`);
   }, [error, me]);
   useLayoutEffect(() => {
-    document.title = `${heading} · ${board} · raftboard`;
+    document.title = `${asked ? `(${countText(asked)}) ` : ""}${heading} · ${board} · raftboard`;
     if (shownHeading.current !== heading) focusHeading();
     shownHeading.current = heading;
-  }, [heading, board]);
+  }, [heading, board, asked]);
   // A dialog belongs to its screen, and a link such as "Next page" vanishes when it is followed.
   useLayoutEffect(() => {
     ask(undefined);
@@ -120,7 +140,20 @@ function Dashboard({ onRefused }) {
 
   const scope = me?.keys && (params.scope ?? me.keys[0]);
   /** @type {Session} */
-  const session = { board, params, scope, me, cluster: cluster.data, counts, offline: Boolean(error), ask };
+  const session = {
+    board,
+    params,
+    scope,
+    me,
+    cluster: cluster.data,
+    counts,
+    offline: Boolean(error),
+    questions,
+    asked,
+    unread,
+    ask,
+    tell: setMessage,
+  };
   // A screen starts afresh on a replaced board, except the one that may be showing a new token.
   const key = screen === "connect" ? board : `${board} ${counts?.incarnation}`;
   const ready = screen === "cluster" ? cluster.data : counts && me;

@@ -13,18 +13,20 @@ const phases = [
   "execution_begin",
 ];
 const messages = "message supersede contested_supersede digest archive".split(" ");
+const locks = ["lock", "unlock"];
 const files = "delivered member_start member_end".split(" ");
 const board = "board_create board_set board_close board_fork board_restore compaction".split(" ");
 
 /** @type {Record<string, string[]>} */
 export const KINDS = {
-  "": [...items, ...writes, ...phases, ...messages, ...files, ...board],
+  "": [...items, ...writes, ...phases, ...messages, ...locks, ...files, ...board],
   failures: "fail park lease_expired force_release persistent_conflict phase_escalate".split(" "),
   items,
   steering: "cancel edit unpark reopen force_release queue_set".split(" "),
   writes,
   phases,
   messages,
+  locks,
   files,
   refusals: ["conflict", "refused", "fence_rejected"],
   reads: ["read"],

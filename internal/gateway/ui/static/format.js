@@ -43,9 +43,14 @@ const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u2060-\u2064\ufe
 // No script stacks this many marks on a letter. A browser draws them over the lines above and below.
 const STACKED = /(?<=\p{M}{2})\p{M}{7,}/gu;
 
+/** @param {string} character */
+const spelledOut = (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`;
+
 /** Spells out the characters that would hide, cover or reorder an agent's text. @param {string} text */
-export const visible = (text = "") =>
-  text.replace(INVISIBLE, (c) => `\\u{${c.codePointAt(0)?.toString(16)}}`).replace(STACKED, (marks) => `[+${[...marks].length} marks]`);
+export const visible = (text = "") => text.replace(INVISIBLE, spelledOut).replace(STACKED, (marks) => `[+${[...marks].length} marks]`);
+
+/** A line break in a path would pass for a space, or for a second path. @param {string} path */
+export const visiblePath = (path) => visible(path).replace(/[\t\n\r\u2028\u2029]/g, spelledOut);
 
 /** @param {string} text */
 const escaped = (text) => text.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);

@@ -1,4 +1,4 @@
-// Hooks that keep a screen up to date. A hidden tab makes no requests.
+// Hooks that keep a screen up to date. A hidden tab only loads what its title shows.
 import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
 import { currentRoute } from "./route.js";
 import { useContext, useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
@@ -7,7 +7,7 @@ import { createContext } from "./third_party/preact.js";
 export const SessionContext = createContext(/** @type {Session} */ ({}));
 export const useSession = () => useContext(SessionContext);
 
-/** Whether the cluster can cancel, edit and assign items, and keep queue rules. @param {Session} session */
+/** Whether the cluster can cancel, edit and assign items, keep queue rules, lock paths and send messages. @param {Session} session */
 export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
 
 /** @param {number} ms */
@@ -27,12 +27,12 @@ export function useWindowEvent(type) {
 export const refreshAll = () => dispatchEvent(new Event("refresh"));
 
 /** @param {(signal: AbortSignal) => Promise<unknown>} step @param {unknown[]} inputs */
-function useRepeat(step, inputs) {
+function useRepeat(step, inputs, evenIfHidden = false) {
   const visibility = useWindowEvent("visibilitychange");
   useEffect(() => {
     const stop = new AbortController();
     (async () => {
-      while (!stop.signal.aborted && !document.hidden) await step(stop.signal);
+      while (!stop.signal.aborted && (evenIfHidden || !document.hidden)) await step(stop.signal);
     })();
     return () => stop.abort();
   }, [visibility, ...inputs]);
@@ -44,10 +44,10 @@ function useRepeat(step, inputs) {
  * @template T
  * @param {(get: Get, previous?: T) => Promise<T>} load
  * @param {unknown[]} inputs What is loaded. A change discards the data.
- * @param {{on?: unknown, everyMs?: number}} options
+ * @param {{on?: unknown, everyMs?: number, hiddenEveryMs?: number}} options
  * @returns {Loaded<T>}
  */
-export function useLive(load, inputs, { on, everyMs = 1000 } = {}) {
+export function useLive(load, inputs, { on, everyMs = 1000, hiddenEveryMs } = {}) {
   const { board } = currentRoute();
   const id = JSON.stringify([board, inputs]);
   const [state, setState] = useState(/** @type {Loaded<T> & {id?: string}} */ ({}));
@@ -65,10 +65,12 @@ export function useLive(load, inputs, { on, everyMs = 1000 } = {}) {
       );
       if (signal.aborted) return;
       setState({ ...next, id });
-      await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
+      if (document.hidden && hiddenEveryMs) await sleep(hiddenEveryMs);
+      else await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
       while (!next.error && on !== undefined && on === latest.current.on && !signal.aborted) await sleep(200);
     },
     [id, useWindowEvent("refresh")],
+    Boolean(hiddenEveryMs),
   );
   return loaded;
 }

@@ -23,6 +23,7 @@ export function hrefWith(changes) {
 export function hrefOfRef(ref) {
   const [, kind = "kv", name] = /^(?:(\w+):)?([^@]*)/.exec(ref) ?? [];
   if (kind === "phase") return href("phases", { phase: name });
+  if (kind === "lock") return href("locks", { path: new URLSearchParams(`path=${name}`).get("path") ?? "" }); // the key is escaped
   if (kind === "file") return href("files", { file: name });
   return kind === "kv" || kind === "lease" ? href("item", { key: name }) : undefined;
 }

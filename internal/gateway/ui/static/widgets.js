@@ -10,9 +10,9 @@ export const html = htm.bind(h);
 
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader",
-  busy: "held working open claim reclaim in_progress phase_lock",
+  busy: "held working open claim reclaim in_progress phase_lock lock unread",
   warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused",
-  bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected",
+  bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question",
   pending: "blocked",
   withdrawn: "cancelled cancel",
 });

@@ -5,8 +5,10 @@ import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, number, plural } from "../format.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
 import { Plots } from "../plots.js";
+import { QuestionList } from "../questions.js";
 import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
 import { href } from "../route.js";
+import { countText } from "../team.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, empty, html, itemsLink, show, table, tile, toneOf } from "../widgets.js";
 
@@ -36,13 +38,17 @@ const linkToAll = (status, found) =>
     ${status === "parked" && html`<a href=${href("failures")}>Group them by reason</a>`}</footer>`;
 
 /** @param {{stalled: Matches, parked: Matches}} items @param {Conflict[]} conflicts @param {Session} session */
-function needsYou({ stalled, parked }, conflicts, { cluster, scope }) {
+function needsYou({ stalled, parked }, conflicts, { cluster, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
-  const count = stalled.total + parked.total + conflicts.length + notes.length;
+  const count = asked + stalled.total + parked.total + conflicts.length + notes.length;
   const body = html`<div class="needs">
-    ${count === 0 && empty("Nothing is stalled, parked or in conflict.")}
+    ${show(questions, (page) => [
+      h(QuestionList, { page }),
+      page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(asked)} questions</a></footer>`,
+    ])}
+    ${count === 0 && questions.data && empty("Nothing is stalled, parked or in conflict.")}
     ${table(notes, (note) => note, [
       ["Status", () => badge("warning"), "status"],
       ["Where", () => html`<a class="key" href=${href("cluster")}>cluster</a>`, "name"],

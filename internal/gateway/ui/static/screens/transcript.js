@@ -11,7 +11,7 @@ const message = (m) => html`<article class="message" key=${m.sequence}>
   <span class="avatar" aria-hidden="true">${m.author.id[0]}</span>
   <header>
     <b>${m.author.id}</b><small>${visible(m.author.label)} #${m.sequence} · ${age(m.time)}</small>
-    ${m.kind !== "chat" && badge(m.kind)}${m.superseded_by && badge("superseded")}${m.archived_by && badge("archived")}
+    ${m.author.kind === "person" && badge("person")}${m.kind !== "chat" && badge(m.kind)}${m.superseded_by && badge("superseded")}${m.archived_by && badge("archived")}
     ${m.parent && html`<a href=${hrefWith({ desk: m.desk, thread: m.parent })}>in reply to #${m.parent}</a>`}
     ${m.replies > 0 && html`<a href=${hrefWith({ desk: m.desk, thread: m.sequence })}>${m.replies} ${m.replies === 1 ? "reply" : "replies"}</a>`}
   </header>

@@ -1,0 +1,84 @@
+// Writing to agents. Whatever the dashboard sends is marked as a person's.
+import { post } from "../api.js";
+import { Action, hasRole } from "../dialog.js";
+import { visible } from "../format.js";
+import { canSteer, useSession } from "../live.js";
+import { h } from "../third_party/preact.js";
+import { html, valueBlock } from "../widgets.js";
+import { mistake, textField } from "./fields.js";
+import { WRITERS } from "./roles.js";
+
+const DISMISSAL = "I will not answer this. Go on without an answer.";
+
+/** Says why the user cannot write to agents, if so. @param {Session} session */
+export function whyNoMessages(session) {
+  if (!canSteer(session)) return `Replies and messages need feature level 3, and this cluster is at level ${session.cluster?.level}.`;
+  if (session.counts?.closed) return "You cannot reply, because this board is closed.";
+  if (!hasRole(session, WRITERS))
+    return "You cannot reply, because your token only reads. Sign in with one that may write, such as a worker's.";
+}
+
+/** @param {Session} session @param {{to?: string[], reply_to?: number, text: string}} letter @returns {Promise<{absent?: string[]}>} */
+export async function send(session, letter) {
+  if (!letter.text.trim()) throw mistake("the message is empty", "write some text first");
+  return post(session, "inbox", { ...letter, person: true });
+}
+
+/** @param {string} label @param {boolean} focused */
+const messageField = (label, focused, text = "") =>
+  html`<label>${label}<textarea class="prose" name="text" rows="4" required autofocus=${focused} defaultValue=${text} /></label>`;
+
+/** @param {Session} session @param {string} name @returns {Question} */
+const messageQuestion = (session, name) => ({
+  title: name ? `Send a message to ${name}` : "Send a message",
+  verb: "Send",
+  correctable: true,
+  body: html`${textField("To, with commas between names", "to", "scout, analyst", name)}
+    ${messageField("Message", Boolean(name))}
+    <small>Messages are not private: they are part of the transcript.</small>`,
+  run: async (form) => {
+    const to = String(form.get("to")).match(/[^\s,]+/g) ?? [];
+    const { absent } = await send(session, { to, text: String(form.get("text")) });
+    const warning = absent?.length ? ` Nobody called ${absent.join(" or ")} is here, so it waits in that inbox.` : "";
+    return `Sent the message to ${to.join(", ")}.${warning}`;
+  },
+});
+
+/** @param {Session} session @param {Letter} letter @returns {Question} */
+const replyQuestion = (session, letter) => ({
+  title: `Reply to ${letter.from}`,
+  verb: "Reply",
+  correctable: true,
+  body: [valueBlock(letter.text), messageField("Your reply", true)],
+  run: async (form) => {
+    await send(session, { reply_to: letter.message, text: String(form.get("text")) });
+    return `Replied to ${letter.from}.`;
+  },
+});
+
+/** @param {Session} session @param {Letter} letter @param {() => void} done @returns {Question} */
+export const dismissQuestion = (session, letter, done) => ({
+  title: `Dismiss question #${letter.message} of ${letter.from}?`,
+  verb: "Dismiss",
+  correctable: true,
+  body: html`<p>${visible(letter.from)} gets this reply, so that it stops waiting.</p>${messageField("Reply", false, DISMISSAL)}`,
+  run: async (form) => {
+    await send(session, { reply_to: letter.message, text: String(form.get("text")) });
+    done();
+    return `Dismissed question #${letter.message}.`;
+  },
+});
+
+/** @param {Omit<Parameters<typeof Action>[0], "roles">} props */
+function MessageAction(props) {
+  const session = useSession();
+  return canSteer(session) && !session.counts?.without.includes("transcript") && h(Action, { ...props, roles: WRITERS });
+}
+
+/** Without a name, the user types the recipients. */
+export const messageAction = (name = "") =>
+  h(MessageAction, { label: name ? "Message" : "Send a message", subject: name, question: (session) => messageQuestion(session, name) });
+
+/** @param {Letter} letter */
+export const replyAction = (letter) =>
+  h(MessageAction, { label: "Reply", subject: `to #${letter.message}`, question: (session) => replyQuestion(session, letter) });

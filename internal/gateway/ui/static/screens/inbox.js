@@ -1,0 +1,60 @@
+import { messageAction, replyAction } from "../actions/messages.js";
+import { WRITERS } from "../actions/roles.js";
+import { asProblem, post } from "../api.js";
+import { hasRole } from "../dialog.js";
+import { KINDS } from "../feed.js";
+import { plural } from "../format.js";
+import { canSteer, refreshAll, useChanges, useLive, useSession } from "../live.js";
+import { countText, letterCount, letterParts, levelNotice } from "../team.js";
+import { badge, card, empty, html, pager, show, tabs } from "../widgets.js";
+
+const PAGE = 20;
+
+/** Marks only as far as the user was shown. @param {Session} session @param {Letter[]} unread */
+async function markRead(session, unread) {
+  try {
+    await post(session, "inbox/read", { through: unread.at(-1)?.message });
+    session.tell(`Marked ${plural(unread.length, "message")} as read.`);
+  } catch (error) {
+    session.tell(`Marking as read failed: ${asProblem(error).message}`);
+  }
+  refreshAll();
+}
+
+/** @param {Session} session @param {Letters} page */
+function unreadFooter(session, { messages, more }) {
+  if (!messages.length || !canSteer(session)) return false;
+  const button = html`<button type="button" disabled=${session.offline} onClick=${() => markRead(session, messages)}>Mark these as read</button>`;
+  return html`<footer class="toolbar">
+    ${hasRole(session, WRITERS) ? button : "You cannot mark messages as read, because your token only reads."}
+    ${more > 0 && html`<small>${countText(more)} more after these</small>`}
+  </footer>`;
+}
+
+export function Inbox() {
+  const session = useSession();
+  const { show: which = "", after } = session.params;
+  const from = which ? (after ?? "0") : undefined;
+  const on = `${useChanges({ kind: [...KINDS.messages, "invalidate"] })} ${session.unread}`;
+  /** @type {Loaded<Letters>} */
+  const loaded = useLive((get) => get("inbox", { after: from, limit: PAGE }), [from], { on });
+  const name = session.me?.principal;
+  return html`
+    ${levelNotice(session, "Messages")}
+    <div class="toolbar">${tabs("show", ["", "all"], which, "unread")}${messageAction()}</div>
+    ${show(loaded, (page) =>
+      card(
+        `Messages for ${name}`,
+        [
+          page.messages.map(
+            (letter) => html`<article class="message" key=${letter.message}>
+            ${letterParts(letter, letter.message > page.read_through && badge("unread"))}<div>${replyAction(letter)}</div>
+          </article>`,
+          ),
+          !page.messages.length && empty(`There is no ${which ? "" : "unread "}message that mentions ${name} or answers one of yours.`),
+          which ? pager("after", after, page.more > 0 && page.messages.at(-1)?.message) : unreadFooter(session, page),
+        ],
+        html`${!which && html`<span class="count plain">${countText(letterCount(page))}</span>`}<small>Oldest first</small>`,
+      ),
+    )}`;
+}

@@ -1,0 +1,81 @@
+import { LEADS } from "../actions/roles.js";
+import { post } from "../api.js";
+import { Action } from "../dialog.js";
+import { duration, number, visiblePath } from "../format.js";
+import { useLive, useSession } from "../live.js";
+import { agentLink, levelNotice, pathLink } from "../team.js";
+import { h } from "../third_party/preact.js";
+import { age, card, empty, facts, filters, html, pager, refLink, show, table } from "../widgets.js";
+
+const PAGE = 50;
+/** The node lists no more of the line. */
+const MOST_WAITING = 200;
+
+/** The generation keeps it from ending a lock that the user did not see. @param {Session} session @param {PathLock} lock @returns {Question} */
+const unlockQuestion = (session, { path, holder, item, generation }) => ({
+  title: `Take this lock from ${holder}?`,
+  verb: "Force unlock",
+  danger: true,
+  body: html`<p>The holder is told that it lost the lock, and the next in line gets it. The board cannot stop the holder from writing to the file.</p>
+    ${facts({ Path: html`<span class="key path">${visiblePath(path)}</span>`, Holder: holder, "For the item": item, Generation: generation })}`,
+  run: async () => {
+    const { unlocked } = await post(session, "locks/release", { paths: [path], generation, force: true });
+    return unlocked ? `Ended the lock of ${holder}.` : `The lock of ${holder} had already ended.`;
+  },
+});
+
+/** @param {PathLock} lock */
+const unlockAction = (lock) =>
+  h(Action, { label: "Force unlock", subject: visiblePath(lock.path), roles: LEADS, question: (session) => unlockQuestion(session, lock) });
+
+/** @type {Column<PathLock>[]} */
+const HELD = [
+  ["Path", (l) => pathLink(l.path), "item"],
+  ["Holder", (l) => agentLink(l.holder)],
+  ["For the item", (l) => refLink(l.item)],
+  ["Held for", (l) => age(l.since, "")],
+  ["Ends", (l) => (l.item ? "with its item" : `in ${duration(l.expires_in_ms ?? 0)}`)],
+  ["Action", unlockAction, "action"],
+];
+
+/** @type {Column<PathLock>[]} */
+const WAITING = [
+  ["Path", (l) => pathLink(l.path), "item"],
+  ["Who waits", (l) => agentLink(l.holder)],
+  ["For the item", (l) => refLink(l.item)],
+  ["Waiting for", (l) => age(l.since, "")],
+];
+
+/** @param {PathLock[]} waiting */
+const line = (waiting) =>
+  waiting.length > 0 &&
+  card(
+    "Waiting in line",
+    [
+      table(waiting, (l) => waiting.indexOf(l), WAITING),
+      waiting.length >= MOST_WAITING && empty(`These are the first ${MOST_WAITING}. Filter by path to see the others.`),
+    ],
+    html`<span class="count warn">${number(waiting.length)}</span><small>First in line first</small>`,
+  );
+
+export function Locks() {
+  const session = useSession();
+  const { path, holder, after } = session.params;
+  /** @type {Loaded<{locks: PathLock[], waiting: PathLock[], next?: string}>} */
+  const loaded = useLive((get) => get("locks", { path, holder, after, limit: PAGE }), [path, holder, after]);
+  const none = path || holder || after ? "No lock matches." : "Nobody has locked a path.";
+  return html`
+    ${levelNotice(session, "Locks on paths")}
+    ${filters([
+      ["path", "Path, with what is above and below it", "src/parser"],
+      ["holder", "Holder", "scout"],
+    ])}
+    ${show(loaded, ({ locks, waiting, next }) => [
+      card(
+        "Locked paths",
+        [table(locks, (l) => l.path, HELD, none), pager("after", after, next)],
+        html`<small>By path. Holders renew their locks.</small>`,
+      ),
+      line(waiting),
+    ])}`;
+}

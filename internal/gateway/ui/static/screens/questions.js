@@ -1,0 +1,26 @@
+import { useLive, useSession } from "../live.js";
+import { QuestionList } from "../questions.js";
+import { countText, levelNotice } from "../team.js";
+import { h } from "../third_party/preact.js";
+import { card, empty, html, pager, show } from "../widgets.js";
+
+const PAGE = 20;
+
+export function Questions() {
+  const session = useSession();
+  const { after } = session.params;
+  /** @type {Loaded<Letters>} */
+  const loaded = useLive((get) => get("questions", { after, limit: PAGE }), [after]);
+  return html`
+    ${levelNotice(session, "Questions and replies")}
+    ${card(
+      "Needs you",
+      show(loaded, (page) => [
+        h(QuestionList, { page, after: Number(after ?? 0) }),
+        !page.messages.length &&
+          empty(after ? "No later question is open." : "No question is open. An agent asks one by writing to human."),
+        pager("after", after, page.more > 0 && page.messages.at(-1)?.message),
+      ]),
+      html`<span class="count ${session.asked ? "bad" : "good"}">${countText(session.asked)}</span><small>Oldest first</small>`,
+    )}`;
+}

@@ -1,0 +1,74 @@
+// What the screens about agents share: messages, paths, and what an agent is doing.
+import { number, plural, visible, visiblePath } from "./format.js";
+import { canSteer, useLive } from "./live.js";
+import { href } from "./route.js";
+import { age, badge, html, itemsLink, valueBlock, warnings } from "./widgets.js";
+
+/** The node counts the messages behind a page up to this number. */
+const MOST_COUNTED = 1000;
+const LISTED = 3;
+const QUESTIONS_ON_NOW = 5;
+
+/** @type {Letters} */
+const NO_LETTERS = { messages: [], more: 0, read_through: 0 };
+
+/** @param {Letters} page */
+export const letterCount = ({ messages, more }) => messages.length + more;
+
+/** @param {number} count */
+export const countText = (count) => (count >= MOST_COUNTED ? `${number(MOST_COUNTED - 1)}+` : number(count));
+
+/** Loads what the menu and the title count. @param {Me} [me] @param {Counts} [counts] */
+export function usePending(me, counts) {
+  const readable = Boolean(me && !me.keys && counts && !counts.without.includes("transcript"));
+  /** @type {Loaded<Letters>} */
+  const questions = useLive(async (get) => (readable ? get("questions", { limit: QUESTIONS_ON_NOW }) : NO_LETTERS), [readable], {
+    hiddenEveryMs: 15000,
+  });
+  // The news has the count without the messages, which the board would record as read.
+  /** @type {Loaded<{unread: number}>} */
+  const news = useLive(async (get) => (readable ? get("news", { after_rev: counts?.rev }) : { unread: 0 }), [readable], { everyMs: 2000 });
+  return { questions, asked: questions.data ? letterCount(questions.data) : 0, unread: news.data?.unread ?? 0 };
+}
+
+/** @returns {Loaded<{agents: Agent[], total: number}>} */
+export const useAgents = (wanted = true) =>
+  useLive(async (get) => (wanted ? get("who", { limit: 1000 }) : { agents: [], total: 0 }), [wanted], { everyMs: 2000 });
+
+/** @param {Session} session @param {string} what */
+export const levelNotice = (session, what) =>
+  !canSteer(session) &&
+  html`<p class="notice warn"><span>${what} need feature level 3, and this cluster is at level ${session.cluster?.level}.${" "}
+    <a href=${href("cluster")}>See which nodes run an older version.</a></span></p>`;
+
+/** @param {string} path */
+export const pathLink = (path) => html`<a class="key path" href=${href("locks", { path })}><bdi>${visiblePath(path)}</bdi></a>`;
+
+/** @param {string} name */
+export const agentLink = (name) => html`<a href=${href("agents", { name })}>${visible(name)}</a>`;
+
+/** @param {string} verb @param {string[]} names @param {(name: string) => unknown} link @param {unknown} [rest] */
+const activity = (verb, names, link, rest) =>
+  names.length > 0 &&
+  html`<span class="clamp">${verb} ${rest}${names.slice(0, rest ? LISTED : undefined).map((name, i) => [i > 0 && ", ", link(name)])}</span>`;
+
+/** The count comes first, because long names are cut off. @param {number} count @param {string} noun @param {string} link */
+const countLink = (count, noun, link) => count > LISTED && html`<a href=${link}>${plural(count, noun)}</a>, such as `;
+
+/** @param {Agent} agent */
+export const doings = ({ name, items, held, paths, locks, waits_for, waits_for_paths }) => [
+  activity("Works on", items, itemsLink, countLink(held, "item", href("items", { holder: name, status: "held" }))),
+  activity("Has locked", paths, pathLink, countLink(locks, "path", href("locks", { holder: name }))),
+  activity("Waits for", waits_for, itemsLink),
+  activity("Waits to lock", waits_for_paths, pathLink),
+];
+
+/** The author and text of a message. @param {Letter} letter @param {unknown} [badges] @param {string} [text] */
+export const letterParts = (letter, badges, text = letter.text) => html`
+  <span class="avatar" aria-hidden="true">${letter.from[0]}</span>
+  <header>
+    <b>${visible(letter.from)}</b><small>#${letter.message} · ${age(letter.at)}</small>
+    ${badges}${letter.person && badge("person")}${letter.superseded_by && badge("superseded")}${letter.archived_by && badge("archived")}
+    ${letter.reply_to && html`<a href=${href("transcript", { desk: letter.desk, thread: letter.reply_to })}>in reply to #${letter.reply_to}</a>`}
+  </header>
+  ${warnings(letter)}${valueBlock(text)}`;
