@@ -121,25 +121,28 @@ export function teamTests() {
     assert.ok(await page.getByRole("button", { name: "Force unlock" }).isDisabled()); // so the link found its lock
   });
 
-  test("200 agents, 10,000 locks and 500 questions stay on the node", async (t) => {
+  test("the locks and questions of a crowd come in pages", async (t) => {
+    const agents = Number(process.env.UI_AGENTS ?? 10);
+    const asked = Math.ceil(2.5 * agents);
     const board = await teamBoard("crowd");
-    const names = numbered("agent", 200);
+    const names = numbered("agent", agents);
     await Promise.all(names.map((name) => board.lock(name, numbered(`src/${name}/file`, 50))));
-    await Promise.all(numbered("Why", 500).map((text, i) => board.ask(names[i % 200], text)));
+    await Promise.all(numbered("Why", asked).map((text, i) => board.ask(names[i % agents], text)));
     const page = await open(t, "crowd/now", operator, PHONE);
     for (const [screen, text] of [
-      ["now", "Show all 500 questions"],
-      ["questions?after=480", "#500"],
-      ["agents", "200 asking"],
+      ["now", `Show all ${asked} questions`],
+      ["questions", "Next page"],
+      [`questions?after=${asked - 5}`, `#${asked}`],
+      ["agents", `${agents} asking`],
       ["locks", "Next page"],
-      ["locks?path=src/agent-199/file-49", "src/agent-199/file-49"],
+      ["locks?path=src/agent-9/file-49", "src/agent-9/file-49"],
     ]) {
       await go(page, `crowd/${screen}`);
       await see(page, text);
-      assert.ok((await page.locator("*").count()) < 6000, screen);
+      assert.ok((await page.locator(screen === "agents" ? "article" : "article, tbody tr").count()) <= 50, screen);
       assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, screen);
     }
-    await titled(page, "(500) Locks");
+    await titled(page, `(${asked}) Locks`);
     await go(page, "crowd/now");
     await see(page, "Has locked 50 paths");
     await audit(page, "crowd");

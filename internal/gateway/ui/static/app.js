@@ -24,7 +24,7 @@ import { Workers } from "./screens/workers.js";
 import { countText, usePending } from "./team.js";
 import { useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { h, render } from "./third_party/preact.js";
-import { empty, html, problem, select } from "./widgets.js";
+import { empty, focusHeading, html, problem, select } from "./widgets.js";
 
 // A screen with an icon is in the menu, unless it needs a feature that the board or the token lacks.
 const SCREENS = [
@@ -58,7 +58,6 @@ function applyTheme(theme) {
 }
 
 const savedTheme = () => localStorage.getItem("theme") ?? "system";
-const focusHeading = () => document.querySelector("h1")?.focus();
 
 /** @param {number} count @param {string} tone */
 const menuCount = (count, tone) => count > 0 && html` <span class="count ${tone}">${countText(count)}</span>`;

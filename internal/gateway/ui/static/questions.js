@@ -6,7 +6,7 @@ import { href } from "./route.js";
 import { doings, letterParts, useAgents } from "./team.js";
 import { useLayoutEffect, useState } from "./third_party/hooks.js";
 import { h } from "./third_party/preact.js";
-import { badge, empty, html, problem, submitting } from "./widgets.js";
+import { badge, empty, focusHeading, html, problem, submitting } from "./widgets.js";
 
 /** @typedef {Map<number, {question: Letter, text: string}>} Drafts */
 
@@ -71,7 +71,10 @@ function ReplyForm({ question, closed, onDone }) {
 /** The keyboard goes on at the next question, unless the user is somewhere else already. @param {number} message */
 function focusAfter(message) {
   const article = document.querySelector(`[data-question="${message}"]`);
-  if (article?.contains(document.activeElement)) article.nextElementSibling?.querySelector("textarea")?.focus();
+  if (!article?.contains(document.activeElement)) return;
+  const next = article.nextElementSibling?.querySelector("textarea");
+  if (next) next.focus();
+  else focusHeading();
 }
 
 /**

@@ -8,6 +8,8 @@ import { h } from "./third_party/preact.js";
 
 export const html = htm.bind(h);
 
+export const focusHeading = () => document.querySelector("h1")?.focus();
+
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader",
   busy: "held working open claim reclaim in_progress phase_lock lock unread",

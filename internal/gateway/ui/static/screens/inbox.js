@@ -6,15 +6,16 @@ import { KINDS } from "../feed.js";
 import { plural } from "../format.js";
 import { canSteer, refreshAll, useChanges, useLive, useSession } from "../live.js";
 import { countText, letterCount, letterParts, levelNotice } from "../team.js";
-import { badge, card, empty, html, pager, show, tabs } from "../widgets.js";
+import { badge, card, empty, focusHeading, html, pager, show, tabs } from "../widgets.js";
 
 const PAGE = 20;
 
-/** Marks only as far as the user was shown. @param {Session} session @param {Letter[]} unread */
-async function markRead(session, unread) {
+/** Marks only as far as the user was shown. @param {Session} session @param {Letters} unread */
+async function markRead(session, { messages, more }) {
   try {
-    await post(session, "inbox/read", { through: unread.at(-1)?.message });
-    session.tell(`Marked ${plural(unread.length, "message")} as read.`);
+    await post(session, "inbox/read", { through: messages.at(-1)?.message });
+    session.tell(`Marked ${plural(messages.length, "message")} as read.`);
+    if (!more) focusHeading(); // the button is about to go
   } catch (error) {
     session.tell(`Marking as read failed: ${asProblem(error).message}`);
   }
@@ -22,9 +23,10 @@ async function markRead(session, unread) {
 }
 
 /** @param {Session} session @param {Letters} page */
-function unreadFooter(session, { messages, more }) {
+function unreadFooter(session, page) {
+  const { messages, more } = page;
   if (!messages.length || !canSteer(session)) return false;
-  const button = html`<button type="button" disabled=${session.offline} onClick=${() => markRead(session, messages)}>Mark these as read</button>`;
+  const button = html`<button type="button" disabled=${session.offline} onClick=${() => markRead(session, page)}>Mark these as read</button>`;
   return html`<footer class="toolbar">
     ${hasRole(session, WRITERS) ? button : "You cannot mark messages as read, because your token only reads."}
     ${more > 0 && html`<small>${countText(more)} more after these</small>`}

@@ -28,19 +28,22 @@ const unlockQuestion = (session, { path, holder, item, generation }) => ({
 const unlockAction = (lock) =>
   h(Action, { label: "Force unlock", subject: visiblePath(lock.path), roles: LEADS, question: (session) => unlockQuestion(session, lock) });
 
+/** @type {Column<PathLock>} */
+const PATH = ["Path", (l) => html`<span class="clamp tall" title=${visiblePath(l.path)}>${pathLink(l.path)}</span>`, "item"];
+
 /** @type {Column<PathLock>[]} */
 const HELD = [
-  ["Path", (l) => pathLink(l.path), "item"],
+  PATH,
   ["Holder", (l) => agentLink(l.holder)],
   ["For the item", (l) => refLink(l.item)],
   ["Held for", (l) => age(l.since, "")],
-  ["Ends", (l) => (l.item ? "with its item" : `in ${duration(l.expires_in_ms ?? 0)}`)],
+  ["Lease left", (l) => (l.item ? "as its item" : duration(l.expires_in_ms ?? 0))],
   ["Action", unlockAction, "action"],
 ];
 
 /** @type {Column<PathLock>[]} */
 const WAITING = [
-  ["Path", (l) => pathLink(l.path), "item"],
+  PATH,
   ["Who waits", (l) => agentLink(l.holder)],
   ["For the item", (l) => refLink(l.item)],
   ["Waiting for", (l) => age(l.since, "")],
@@ -55,7 +58,7 @@ const line = (waiting) =>
       table(waiting, (l) => waiting.indexOf(l), WAITING),
       waiting.length >= MOST_WAITING && empty(`These are the first ${MOST_WAITING}. Filter by path to see the others.`),
     ],
-    html`<span class="count warn">${number(waiting.length)}</span><small>First in line first</small>`,
+    html`<span class="count warn">${number(waiting.length)}</span><small>Oldest first</small>`,
   );
 
 export function Locks() {
@@ -67,14 +70,14 @@ export function Locks() {
   return html`
     ${levelNotice(session, "Locks on paths")}
     ${filters([
-      ["path", "Path, with what is above and below it", "src/parser"],
+      ["path", "File or directory", "src/parser"],
       ["holder", "Holder", "scout"],
     ])}
     ${show(loaded, ({ locks, waiting, next }) => [
       card(
         "Locked paths",
         [table(locks, (l) => l.path, HELD, none), pager("after", after, next)],
-        html`<small>By path. Holders renew their locks.</small>`,
+        waiting.length > 0 && html`<span class="badge warn">${number(waiting.length)} waiting, listed below</span>`,
       ),
       line(waiting),
     ])}`;
