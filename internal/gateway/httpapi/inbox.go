@@ -53,6 +53,9 @@ func sendMessage(q *request, in *struct {
 		res, err = q.board.Send(q.ctx, letter)
 	}
 	if _, err := written(res, err); err != nil {
+		if refused := resultOf(err); refused.Field == "parent" || refused.Field == "content" { // the transcript's names for them
+			refused.Field = map[string]string{"parent": "reply_to", "content": "text"}[refused.Field]
+		}
 		return nil, err
 	}
 	o := jsonform.Sent(res)

@@ -200,6 +200,8 @@ func TestMalformedLocksNameTheField(t *testing.T) {
 			{"/locks/" + strings.Replace(lock, ".1.", ".2.", 1) + "/heartbeat", ``, "lock"},
 			{"/claims/" + lock + "/complete", ``, "lease"},
 			{"/inbox", `{"text":"hello"}`, "to"},
+			{"/inbox", `{"text":"hello","reply_to":99}`, "reply_to"},
+			{"/inbox", `{"text":" ","to":"bob"}`, "text"},
 			{"/inbox/read", `{}`, "through"},
 		} {
 			c.call(400, "POST "+bad[0], bad[1]).want(`{"field":"` + bad[2] + `"}`)

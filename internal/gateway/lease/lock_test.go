@@ -3,7 +3,6 @@ package lease_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -27,7 +26,6 @@ func TestALockThatCrossesAHangUpIsGivenBackButNotWhatTheAgentHadBefore(t *testin
 			if _, _, err := f.Lock(ctx, f.who, lease.LockRequest{Paths: []string{"old", "new"}, WaitMs: waitMs}); err == nil {
 				t.Fatal("the lock outran the hang-up")
 			}
-			time.Sleep(2 * time.Second)
 			left, _, err := f.board.Locks(t.Context(), &wirepb.LocksQuery{}, client.ReadOptions{})
 			if len(left.GetLocks()) != 1 || left.Locks[0].Path != "old" {
 				t.Errorf("with wait %d, the locks are %v (%v)", waitMs, left, err)
