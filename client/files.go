@@ -9,6 +9,10 @@ import (
 // FileOptions of a write of a shared file.
 type FileOptions struct {
 	Fence *boardpb.LeaseRef // only while this lease of the caller lives
+
+	// IfVersion refuses CreateFile, InsertIntoFile and DeleteFile as not_seen unless the file has this version.
+	// 0 is no file. The cluster must be at feature level 3.
+	IfVersion *uint64
 }
 
 func (o FileOptions) fence() *boardpb.FileFence {
@@ -28,8 +32,12 @@ func (o FileOptions) fence() *boardpb.FileFence {
 // Every answer about files, also an Error's Result, has them, and File.Status: what other loops
 // changed since this one viewed it.
 func (w writes) ViewFile(ctx context.Context, path string, lines ...int64) (*boardpb.Result, error) {
+	return w.viewFile(ctx, &boardpb.FileView{Path: path, ViewRange: lines})
+}
+
+func (w writes) viewFile(ctx context.Context, op *boardpb.FileView) (*boardpb.Result, error) {
 	for n := 1; ; n++ {
-		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: &boardpb.FileView{Path: path, ViewRange: lines}}})
+		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_FileView{FileView: op}})
 		if !res.GetValueGone() || n == viewTries || stringFrom(ctx, identityKey) != "" {
 			return res, err
 		}
@@ -43,7 +51,7 @@ const viewTries = 4
 // CreateFile makes a file, or replaces one that the loop has seen as it is; else the outcome is
 // not_seen, as of all that follow but ReplaceInFile and AppendToFile.
 func (w writes) CreateFile(ctx context.Context, path, text string, opts FileOptions) (*boardpb.Result, error) {
-	op := &boardpb.FileCreate{Path: path, Text: text, Fence: opts.fence()}
+	op := &boardpb.FileCreate{Path: path, Text: text, Fence: opts.fence(), IfVersion: opts.IfVersion}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_FileCreate{FileCreate: op}})
 }
 
@@ -56,7 +64,7 @@ func (w writes) ReplaceInFile(ctx context.Context, path, old, now string, opts F
 
 // InsertIntoFile puts text behind a line; 0 is before the first.
 func (w writes) InsertIntoFile(ctx context.Context, path string, line int64, text string, opts FileOptions) (*boardpb.Result, error) {
-	op := &boardpb.FileInsert{Path: path, InsertLine: &line, InsertText: text, Fence: opts.fence()}
+	op := &boardpb.FileInsert{Path: path, InsertLine: &line, InsertText: text, Fence: opts.fence(), IfVersion: opts.IfVersion}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_FileInsert{FileInsert: op}})
 }
 
@@ -68,7 +76,7 @@ func (w writes) AppendToFile(ctx context.Context, path, text string, opts FileOp
 
 // DeleteFile deletes a file, or a directory with all that is in it.
 func (w writes) DeleteFile(ctx context.Context, path string, opts FileOptions) (*boardpb.Result, error) {
-	op := &boardpb.FileDelete{Path: path, Fence: opts.fence()}
+	op := &boardpb.FileDelete{Path: path, Fence: opts.fence(), IfVersion: opts.IfVersion}
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_FileDelete{FileDelete: op}})
 }
 

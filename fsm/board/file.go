@@ -23,7 +23,8 @@ const (
 // constant: the operations on a path, which package files applies.
 var (
 	fileViewOp = newOp(operation[*boardpb.FileView]{role: everyone, surface: fileSurface, flags: namesFile | onlyLooks,
-		key: (*boardpb.FileView).GetPath, check: checkFileView})
+		key: (*boardpb.FileView).GetPath, check: checkFileView,
+		usesLevel3: func(o *boardpb.FileView) bool { return o.GetMaxBytes() > 0 }})
 	fileCreateOp     = fileWriteOp(func(o *boardpb.FileCreate) *boardpb.Result { return checkFileText("text", o.Text) })
 	fileStrReplaceOp = fileWriteOp(func(o *boardpb.FileStrReplace) *boardpb.Result {
 		if o.OldStr == "" {
@@ -63,6 +64,7 @@ type fileWrite interface {
 func fileWriteOp[O fileWrite](check func(O) *boardpb.Result) *descriptor {
 	return newOp(operation[O]{role: writers, surface: fileSurface, flags: namesFile | says | runsAlone, key: O.GetPath,
 		usesLevel2: func(o O) bool { return writtenID(o) > 0 },
+		usesLevel3: func(o O) bool { return namesVersion(o) },
 		check: checkFirst(func(o O) *boardpb.Result {
 			return firstBad(checkPath("path", o.GetPath()), checkRef("fence", fileFence(o)))
 		}, check),
@@ -72,6 +74,12 @@ func fileWriteOp[O fileWrite](check func(O) *boardpb.Result) *descriptor {
 			}
 			return []string{o.GetFence().Key}
 		}})
+}
+
+func namesVersion(write proto.Message) bool {
+	m := write.ProtoReflect()
+	field := m.Descriptor().Fields().ByName("if_version")
+	return field != nil && m.Has(field)
 }
 
 // FileOp returns an operation on files, or nil.

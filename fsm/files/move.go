@@ -1,6 +1,8 @@
 package files
 
 import (
+	"cmp"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -27,6 +29,12 @@ func done(path string, files []*boardpb.File) *boardpb.Result {
 }
 
 func remove(x *state.Txn, o *boardpb.FileDelete) *boardpb.Result {
+	if o.IfVersion != nil { // only a file has a version
+		f, r := existing(x, o.Path)
+		if r = cmp.Or(r, mustBeAt(o.IfVersion, o.Path, f)); r != nil {
+			return r
+		}
+	}
 	files, r := concerned(x, o.Path)
 	if r != nil {
 		return r

@@ -22,12 +22,14 @@ func view(x *state.Txn, o *boardpb.FileView) *boardpb.Result {
 	case f == nil:
 		return list(x, o.Path, dir)
 	}
-	r = Shown(f, o.ViewRange)
+	r = shownWithin(f, o)
 	if r.Outcome != ok || x.ClosedRev() > 0 {
 		return r
 	}
 	if f.Deleted || r.File.FromLine <= 1 && len(r.Value) == len(f.Text) {
 		x.SeesFile(f)
+	} else if x.AtLevel(state.Level3) {
+		seePart(x, f, r)
 	}
 	noteRead(x, r.Key, f.Version, f.Author)
 	board.ReadFile(x, f)
@@ -147,6 +149,6 @@ func again(x *state.Txn, o *boardpb.FileView, r *boardpb.Result) {
 		r.ValueGone = true
 		return
 	}
-	now := Shown(f, o.ViewRange)
+	now := shownWithin(f, o)
 	r.Value, r.Author, r.AuthorWallMs, r.File = now.Value, now.Author, now.AuthorWallMs, now.File
 }

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,6 +21,9 @@ func clean(text string) string {
 // create makes a file, or replaces one that the loop has seen.
 func create(x *state.Txn, o *boardpb.FileCreate) *boardpb.Result {
 	f, r := place(x, o.Path)
+	if r == nil {
+		r = mustBeAt(o.IfVersion, o.Path, f)
+	}
 	if r == nil && f != nil {
 		r = mustSee(x, o.Path, f)
 	}
@@ -122,7 +126,7 @@ func linesOf(text, part string, first int) (lines []uint64) {
 func insert(x *state.Txn, o *boardpb.FileInsert) *boardpb.Result {
 	f, r := existing(x, o.Path)
 	if r == nil {
-		r = mustSee(x, o.Path, f)
+		r = cmp.Or(mustBeAt(o.IfVersion, o.Path, f), mustSee(x, o.Path, f))
 	}
 	if r != nil {
 		return r

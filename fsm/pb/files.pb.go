@@ -142,6 +142,7 @@ type FileView struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`                                    // or an id: f-3
 	ViewRange     []int64                `protobuf:"varint,2,rep,packed,name=view_range,json=viewRange,proto3" json:"view_range,omitempty"` // none, or the first and the last line; -1 is the end
+	MaxBytes      uint32                 `protobuf:"varint,3,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`           // show only the first lines, which take this with 7 for each number; at least one (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -190,12 +191,20 @@ func (x *FileView) GetViewRange() []int64 {
 	return nil
 }
 
+func (x *FileView) GetMaxBytes() uint32 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
 // FileCreate makes a file, or replaces one whose current version the loop has seen.
 type FileCreate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	Fence         *FileFence             `protobuf:"bytes,9,opt,name=fence,proto3" json:"fence,omitempty"`
+	IfVersion     *uint64                `protobuf:"varint,10,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -249,6 +258,13 @@ func (x *FileCreate) GetFence() *FileFence {
 		return x.Fence
 	}
 	return nil
+}
+
+func (x *FileCreate) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
 }
 
 // FileStrReplace replaces a text that occurs once.
@@ -326,6 +342,7 @@ type FileInsert struct {
 	InsertLine    *int64                 `protobuf:"varint,2,opt,name=insert_line,json=insertLine,proto3,oneof" json:"insert_line,omitempty"` // behind this line; 0: before the first
 	InsertText    string                 `protobuf:"bytes,3,opt,name=insert_text,json=insertText,proto3" json:"insert_text,omitempty"`
 	Fence         *FileFence             `protobuf:"bytes,9,opt,name=fence,proto3" json:"fence,omitempty"`
+	IfVersion     *uint64                `protobuf:"varint,10,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -386,6 +403,13 @@ func (x *FileInsert) GetFence() *FileFence {
 		return x.Fence
 	}
 	return nil
+}
+
+func (x *FileInsert) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
 }
 
 type FileAppend struct {
@@ -452,6 +476,7 @@ type FileDelete struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Fence         *FileFence             `protobuf:"bytes,9,opt,name=fence,proto3" json:"fence,omitempty"`
+	IfVersion     *uint64                `protobuf:"varint,10,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -498,6 +523,13 @@ func (x *FileDelete) GetFence() *FileFence {
 		return x.Fence
 	}
 	return nil
+}
+
+func (x *FileDelete) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
 }
 
 type FileRename struct {
@@ -1155,6 +1187,7 @@ type FileSeen struct {
 	Versions      []uint64               `protobuf:"varint,3,rep,packed,name=versions,proto3" json:"versions,omitempty"`          // of each
 	EndedRev      uint64                 `protobuf:"varint,4,opt,name=ended_rev,json=endedRev,proto3" json:"ended_rev,omitempty"` // up to where the loop was told which members ended
 	Cursors       []*WatchCursor         `protobuf:"bytes,5,rep,name=cursors,proto3" json:"cursors,omitempty"`                    // the one that was used last comes last
+	Parts         []*FilePart            `protobuf:"bytes,6,rep,name=parts,proto3" json:"parts,omitempty"`                        // at most 8, in the same order (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1224,6 +1257,74 @@ func (x *FileSeen) GetCursors() []*WatchCursor {
 	return nil
 }
 
+func (x *FileSeen) GetParts() []*FilePart {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+// FilePart says up to which line a loop knows a version of a file that it has not seen completely.
+type FilePart struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	File          uint64                 `protobuf:"varint,1,opt,name=file,proto3" json:"file,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Through       uint32                 `protobuf:"varint,3,opt,name=through,proto3" json:"through,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FilePart) Reset() {
+	*x = FilePart{}
+	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FilePart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FilePart) ProtoMessage() {}
+
+func (x *FilePart) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
+func (*FilePart) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *FilePart) GetFile() uint64 {
+	if x != nil {
+		return x.File
+	}
+	return 0
+}
+
+func (x *FilePart) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *FilePart) GetThrough() uint32 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
 // WatchCursor is the span of revs that a loop's last wait with resume covered for one pattern.
 type WatchCursor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1236,7 +1337,7 @@ type WatchCursor struct {
 
 func (x *WatchCursor) Reset() {
 	*x = WatchCursor{}
-	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	mi := &file_fsm_pb_files_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1248,7 +1349,7 @@ func (x *WatchCursor) String() string {
 func (*WatchCursor) ProtoMessage() {}
 
 func (x *WatchCursor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[16]
+	mi := &file_fsm_pb_files_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1261,7 +1362,7 @@ func (x *WatchCursor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchCursor.ProtoReflect.Descriptor instead.
 func (*WatchCursor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchCursor) GetPattern() string {
@@ -1324,7 +1425,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_pb_files_proto_msgTypes[17]
+	mi := &file_fsm_pb_files_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1336,7 +1437,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[17]
+	mi := &file_fsm_pb_files_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1349,7 +1450,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Member) GetName() string {
@@ -1565,7 +1666,7 @@ type MemberRefusals struct {
 
 func (x *MemberRefusals) Reset() {
 	*x = MemberRefusals{}
-	mi := &file_fsm_pb_files_proto_msgTypes[18]
+	mi := &file_fsm_pb_files_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1678,7 @@ func (x *MemberRefusals) String() string {
 func (*MemberRefusals) ProtoMessage() {}
 
 func (x *MemberRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[18]
+	mi := &file_fsm_pb_files_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1691,7 @@ func (x *MemberRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberRefusals.ProtoReflect.Descriptor instead.
 func (*MemberRefusals) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MemberRefusals) GetReason() string {
@@ -1623,7 +1724,7 @@ type FileHead struct {
 
 func (x *FileHead) Reset() {
 	*x = FileHead{}
-	mi := &file_fsm_pb_files_proto_msgTypes[19]
+	mi := &file_fsm_pb_files_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1635,7 +1736,7 @@ func (x *FileHead) String() string {
 func (*FileHead) ProtoMessage() {}
 
 func (x *FileHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[19]
+	mi := &file_fsm_pb_files_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1648,7 +1749,7 @@ func (x *FileHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileHead.ProtoReflect.Descriptor instead.
 func (*FileHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FileHead) GetNext() uint64 {
@@ -1718,7 +1819,7 @@ type FileSettings struct {
 
 func (x *FileSettings) Reset() {
 	*x = FileSettings{}
-	mi := &file_fsm_pb_files_proto_msgTypes[20]
+	mi := &file_fsm_pb_files_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1730,7 +1831,7 @@ func (x *FileSettings) String() string {
 func (*FileSettings) ProtoMessage() {}
 
 func (x *FileSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[20]
+	mi := &file_fsm_pb_files_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1743,7 +1844,7 @@ func (x *FileSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSettings.ProtoReflect.Descriptor instead.
 func (*FileSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FileSettings) GetMaxFiles() uint32 {
@@ -1817,24 +1918,26 @@ type FileAnswer struct {
 	FromLine      uint32                 `protobuf:"varint,2,opt,name=from_line,json=fromLine,proto3" json:"from_line,omitempty"` // of a view: number of the first line in the value
 	Lines         uint32                 `protobuf:"varint,3,opt,name=lines,proto3" json:"lines,omitempty"`                       // that the whole file has
 	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
-	Numbers       []uint64               `protobuf:"varint,5,rep,packed,name=numbers,proto3" json:"numbers,omitempty"` // lines where a text begins that occurs more than once; or files, by number; at most 10
-	Rows          []*FileRow             `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`               // of a directory
-	Status        *FileStatus            `protobuf:"bytes,7,opt,name=status,proto3" json:"status,omitempty"`           // unset: the caller has no loop
-	Text          string                 `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`               // all of it, for the message of a tool; filled in by the server that answers
-	Notice        bool                   `protobuf:"varint,9,opt,name=notice,proto3" json:"notice,omitempty"`          // the rows are what a notice tells
-	Member        string                 `protobuf:"bytes,10,opt,name=member,proto3" json:"member,omitempty"`          // who asked for instructions
-	Woken         bool                   `protobuf:"varint,11,opt,name=woken,proto3" json:"woken,omitempty"`           // a wait is over: the Result's field says why
-	Ended         []*MemberEnded         `protobuf:"bytes,12,rep,name=ended,proto3" json:"ended,omitempty"`            // since the loop was told last; at most 10
-	Changed       []string               `protobuf:"bytes,13,rep,name=changed,proto3" json:"changed,omitempty"`        // refs of what else a wait watched; at most 10
-	More          bool                   `protobuf:"varint,14,opt,name=more,proto3" json:"more,omitempty"`             // more of that changed, or too much to look through: read it again
-	Gone          []string               `protobuf:"bytes,15,rep,name=gone,proto3" json:"gone,omitempty"`              // members whose last loop timed out since the loop was told last; they may return
+	Numbers       []uint64               `protobuf:"varint,5,rep,packed,name=numbers,proto3" json:"numbers,omitempty"`                   // lines where a text begins that occurs more than once; or files, by number; at most 10
+	Rows          []*FileRow             `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`                                 // of a directory
+	Status        *FileStatus            `protobuf:"bytes,7,opt,name=status,proto3" json:"status,omitempty"`                             // unset: the caller has no loop
+	Text          string                 `protobuf:"bytes,8,opt,name=text,proto3" json:"text,omitempty"`                                 // all of it, for the message of a tool; filled in by the server that answers
+	Notice        bool                   `protobuf:"varint,9,opt,name=notice,proto3" json:"notice,omitempty"`                            // the rows are what a notice tells
+	Member        string                 `protobuf:"bytes,10,opt,name=member,proto3" json:"member,omitempty"`                            // who asked for instructions
+	Woken         bool                   `protobuf:"varint,11,opt,name=woken,proto3" json:"woken,omitempty"`                             // a wait is over: the Result's field says why
+	Ended         []*MemberEnded         `protobuf:"bytes,12,rep,name=ended,proto3" json:"ended,omitempty"`                              // since the loop was told last; at most 10
+	Changed       []string               `protobuf:"bytes,13,rep,name=changed,proto3" json:"changed,omitempty"`                          // refs of what else a wait watched; at most 10
+	More          bool                   `protobuf:"varint,14,opt,name=more,proto3" json:"more,omitempty"`                               // more of that changed, or too much to look through: read it again
+	Gone          []string               `protobuf:"bytes,15,rep,name=gone,proto3" json:"gone,omitempty"`                                // members whose last loop timed out since the loop was told last; they may return
+	UnseenFrom    uint32                 `protobuf:"varint,16,opt,name=unseen_from,json=unseenFrom,proto3" json:"unseen_from,omitempty"` // of a view of some lines: the loop must still view these before it has seen the file;
+	UnseenTo      uint32                 `protobuf:"varint,17,opt,name=unseen_to,json=unseenTo,proto3" json:"unseen_to,omitempty"`       // 0: none (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FileAnswer) Reset() {
 	*x = FileAnswer{}
-	mi := &file_fsm_pb_files_proto_msgTypes[21]
+	mi := &file_fsm_pb_files_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +1949,7 @@ func (x *FileAnswer) String() string {
 func (*FileAnswer) ProtoMessage() {}
 
 func (x *FileAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[21]
+	mi := &file_fsm_pb_files_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +1962,7 @@ func (x *FileAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileAnswer.ProtoReflect.Descriptor instead.
 func (*FileAnswer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FileAnswer) GetPath() string {
@@ -1967,6 +2070,20 @@ func (x *FileAnswer) GetGone() []string {
 	return nil
 }
 
+func (x *FileAnswer) GetUnseenFrom() uint32 {
+	if x != nil {
+		return x.UnseenFrom
+	}
+	return 0
+}
+
+func (x *FileAnswer) GetUnseenTo() uint32 {
+	if x != nil {
+		return x.UnseenTo
+	}
+	return 0
+}
+
 type MemberEnded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1977,7 +2094,7 @@ type MemberEnded struct {
 
 func (x *MemberEnded) Reset() {
 	*x = MemberEnded{}
-	mi := &file_fsm_pb_files_proto_msgTypes[22]
+	mi := &file_fsm_pb_files_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1989,7 +2106,7 @@ func (x *MemberEnded) String() string {
 func (*MemberEnded) ProtoMessage() {}
 
 func (x *MemberEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[22]
+	mi := &file_fsm_pb_files_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2002,7 +2119,7 @@ func (x *MemberEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEnded.ProtoReflect.Descriptor instead.
 func (*MemberEnded) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MemberEnded) GetName() string {
@@ -2033,7 +2150,7 @@ type FileRow struct {
 
 func (x *FileRow) Reset() {
 	*x = FileRow{}
-	mi := &file_fsm_pb_files_proto_msgTypes[23]
+	mi := &file_fsm_pb_files_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2045,7 +2162,7 @@ func (x *FileRow) String() string {
 func (*FileRow) ProtoMessage() {}
 
 func (x *FileRow) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[23]
+	mi := &file_fsm_pb_files_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2058,7 +2175,7 @@ func (x *FileRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileRow.ProtoReflect.Descriptor instead.
 func (*FileRow) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FileRow) GetId() string {
@@ -2114,7 +2231,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_fsm_pb_files_proto_msgTypes[24]
+	mi := &file_fsm_pb_files_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2243,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_files_proto_msgTypes[24]
+	mi := &file_fsm_pb_files_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2256,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_files_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_files_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FileStatus) GetChanged() uint32 {
@@ -2160,21 +2277,26 @@ var File_fsm_pb_files_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_files_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/files.proto\x12\x12raftboard.board.v1\"=\n" +
+	"\x12fsm/pb/files.proto\x12\x12raftboard.board.v1\"Z\n" +
 	"\bFileView\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1d\n" +
 	"\n" +
-	"view_range\x18\x02 \x03(\x03R\tviewRange\"i\n" +
+	"view_range\x18\x02 \x03(\x03R\tviewRange\x12\x1b\n" +
+	"\tmax_bytes\x18\x03 \x01(\rR\bmaxBytes\"\x9c\x01\n" +
 	"\n" +
 	"FileCreate\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x123\n" +
-	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\"\x8b\x01\n" +
+	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\x12\"\n" +
+	"\n" +
+	"if_version\x18\n" +
+	" \x01(\x04H\x00R\tifVersion\x88\x01\x01B\r\n" +
+	"\v_if_version\"\x8b\x01\n" +
 	"\x0eFileStrReplace\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x17\n" +
 	"\aold_str\x18\x02 \x01(\tR\x06oldStr\x12\x17\n" +
 	"\anew_str\x18\x03 \x01(\tR\x06newStr\x123\n" +
-	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\"\xac\x01\n" +
+	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\"\xdf\x01\n" +
 	"\n" +
 	"FileInsert\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12$\n" +
@@ -2182,17 +2304,25 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"insertLine\x88\x01\x01\x12\x1f\n" +
 	"\vinsert_text\x18\x03 \x01(\tR\n" +
 	"insertText\x123\n" +
-	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fenceB\x0e\n" +
-	"\f_insert_line\"i\n" +
+	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\x12\"\n" +
+	"\n" +
+	"if_version\x18\n" +
+	" \x01(\x04H\x01R\tifVersion\x88\x01\x01B\x0e\n" +
+	"\f_insert_lineB\r\n" +
+	"\v_if_version\"i\n" +
 	"\n" +
 	"FileAppend\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x123\n" +
-	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\"U\n" +
+	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\"\x88\x01\n" +
 	"\n" +
 	"FileDelete\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x123\n" +
-	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\"p\n" +
+	"\x05fence\x18\t \x01(\v2\x1d.raftboard.board.v1.FileFenceR\x05fence\x12\"\n" +
+	"\n" +
+	"if_version\x18\n" +
+	" \x01(\x04H\x00R\tifVersion\x88\x01\x01B\r\n" +
+	"\v_if_version\"p\n" +
 	"\n" +
 	"FileRename\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x19\n" +
@@ -2248,13 +2378,18 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x02at\x18\x06 \x01(\x04R\x02at\x12\x18\n" +
 	"\aremoved\x18\a \x01(\fR\aremoved\x12\x14\n" +
 	"\x05added\x18\b \x01(\fR\x05added\x120\n" +
-	"\x06before\x18\t \x01(\v2\x18.raftboard.board.v1.FileR\x06before\"\xa8\x01\n" +
+	"\x06before\x18\t \x01(\v2\x18.raftboard.board.v1.FileR\x06before\"\xdc\x01\n" +
 	"\bFileSeen\x12\x12\n" +
 	"\x04loop\x18\x01 \x01(\tR\x04loop\x12\x14\n" +
 	"\x05files\x18\x02 \x03(\x04R\x05files\x12\x1a\n" +
 	"\bversions\x18\x03 \x03(\x04R\bversions\x12\x1b\n" +
 	"\tended_rev\x18\x04 \x01(\x04R\bendedRev\x129\n" +
-	"\acursors\x18\x05 \x03(\v2\x1f.raftboard.board.v1.WatchCursorR\acursors\"[\n" +
+	"\acursors\x18\x05 \x03(\v2\x1f.raftboard.board.v1.WatchCursorR\acursors\x122\n" +
+	"\x05parts\x18\x06 \x03(\v2\x1c.raftboard.board.v1.FilePartR\x05parts\"R\n" +
+	"\bFilePart\x12\x12\n" +
+	"\x04file\x18\x01 \x01(\x04R\x04file\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x18\n" +
+	"\athrough\x18\x03 \x01(\rR\athrough\"[\n" +
 	"\vWatchCursor\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tafter_rev\x18\x02 \x01(\x04R\bafterRev\x12\x15\n" +
@@ -2318,7 +2453,7 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\twindow_ms\x18\x06 \x01(\rR\bwindowMs\x12\x19\n" +
 	"\bany_rate\x18\a \x01(\bR\aanyRate\x12\x18\n" +
 	"\amembers\x18\b \x03(\tR\amembers\x12\x1e\n" +
-	"\vmax_wait_ms\x18\t \x01(\rR\tmaxWaitMs\"\xc3\x03\n" +
+	"\vmax_wait_ms\x18\t \x01(\rR\tmaxWaitMs\"\x81\x04\n" +
 	"\n" +
 	"FileAnswer\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x1b\n" +
@@ -2336,7 +2471,10 @@ const file_fsm_pb_files_proto_rawDesc = "" +
 	"\x05ended\x18\f \x03(\v2\x1f.raftboard.board.v1.MemberEndedR\x05ended\x12\x18\n" +
 	"\achanged\x18\r \x03(\tR\achanged\x12\x12\n" +
 	"\x04more\x18\x0e \x01(\bR\x04more\x12\x12\n" +
-	"\x04gone\x18\x0f \x03(\tR\x04gone\"9\n" +
+	"\x04gone\x18\x0f \x03(\tR\x04gone\x12\x1f\n" +
+	"\vunseen_from\x18\x10 \x01(\rR\n" +
+	"unseenFrom\x12\x1b\n" +
+	"\tunseen_to\x18\x11 \x01(\rR\bunseenTo\"9\n" +
 	"\vMemberEnded\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\"\x8f\x01\n" +
@@ -2378,7 +2516,7 @@ func file_fsm_pb_files_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_files_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_files_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_fsm_pb_files_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_fsm_pb_files_proto_goTypes = []any{
 	(FileOp)(0),              // 0: raftboard.board.v1.FileOp
 	(MemberState)(0),         // 1: raftboard.board.v1.MemberState
@@ -2398,15 +2536,16 @@ var file_fsm_pb_files_proto_goTypes = []any{
 	(*File)(nil),             // 15: raftboard.board.v1.File
 	(*FileChange)(nil),       // 16: raftboard.board.v1.FileChange
 	(*FileSeen)(nil),         // 17: raftboard.board.v1.FileSeen
-	(*WatchCursor)(nil),      // 18: raftboard.board.v1.WatchCursor
-	(*Member)(nil),           // 19: raftboard.board.v1.Member
-	(*MemberRefusals)(nil),   // 20: raftboard.board.v1.MemberRefusals
-	(*FileHead)(nil),         // 21: raftboard.board.v1.FileHead
-	(*FileSettings)(nil),     // 22: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 23: raftboard.board.v1.FileAnswer
-	(*MemberEnded)(nil),      // 24: raftboard.board.v1.MemberEnded
-	(*FileRow)(nil),          // 25: raftboard.board.v1.FileRow
-	(*FileStatus)(nil),       // 26: raftboard.board.v1.FileStatus
+	(*FilePart)(nil),         // 18: raftboard.board.v1.FilePart
+	(*WatchCursor)(nil),      // 19: raftboard.board.v1.WatchCursor
+	(*Member)(nil),           // 20: raftboard.board.v1.Member
+	(*MemberRefusals)(nil),   // 21: raftboard.board.v1.MemberRefusals
+	(*FileHead)(nil),         // 22: raftboard.board.v1.FileHead
+	(*FileSettings)(nil),     // 23: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 24: raftboard.board.v1.FileAnswer
+	(*MemberEnded)(nil),      // 25: raftboard.board.v1.MemberEnded
+	(*FileRow)(nil),          // 26: raftboard.board.v1.FileRow
+	(*FileStatus)(nil),       // 27: raftboard.board.v1.FileStatus
 }
 var file_fsm_pb_files_proto_depIdxs = []int32{
 	9,  // 0: raftboard.board.v1.FileCreate.fence:type_name -> raftboard.board.v1.FileFence
@@ -2417,17 +2556,18 @@ var file_fsm_pb_files_proto_depIdxs = []int32{
 	9,  // 5: raftboard.board.v1.FileRename.fence:type_name -> raftboard.board.v1.FileFence
 	0,  // 6: raftboard.board.v1.FileChange.op:type_name -> raftboard.board.v1.FileOp
 	15, // 7: raftboard.board.v1.FileChange.before:type_name -> raftboard.board.v1.File
-	18, // 8: raftboard.board.v1.FileSeen.cursors:type_name -> raftboard.board.v1.WatchCursor
-	1,  // 9: raftboard.board.v1.Member.state:type_name -> raftboard.board.v1.MemberState
-	20, // 10: raftboard.board.v1.Member.refusals:type_name -> raftboard.board.v1.MemberRefusals
-	25, // 11: raftboard.board.v1.FileAnswer.rows:type_name -> raftboard.board.v1.FileRow
-	26, // 12: raftboard.board.v1.FileAnswer.status:type_name -> raftboard.board.v1.FileStatus
-	24, // 13: raftboard.board.v1.FileAnswer.ended:type_name -> raftboard.board.v1.MemberEnded
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	19, // 8: raftboard.board.v1.FileSeen.cursors:type_name -> raftboard.board.v1.WatchCursor
+	18, // 9: raftboard.board.v1.FileSeen.parts:type_name -> raftboard.board.v1.FilePart
+	1,  // 10: raftboard.board.v1.Member.state:type_name -> raftboard.board.v1.MemberState
+	21, // 11: raftboard.board.v1.Member.refusals:type_name -> raftboard.board.v1.MemberRefusals
+	26, // 12: raftboard.board.v1.FileAnswer.rows:type_name -> raftboard.board.v1.FileRow
+	27, // 13: raftboard.board.v1.FileAnswer.status:type_name -> raftboard.board.v1.FileStatus
+	25, // 14: raftboard.board.v1.FileAnswer.ended:type_name -> raftboard.board.v1.MemberEnded
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_files_proto_init() }
@@ -2435,14 +2575,16 @@ func file_fsm_pb_files_proto_init() {
 	if File_fsm_pb_files_proto != nil {
 		return
 	}
+	file_fsm_pb_files_proto_msgTypes[1].OneofWrappers = []any{}
 	file_fsm_pb_files_proto_msgTypes[3].OneofWrappers = []any{}
+	file_fsm_pb_files_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_files_proto_rawDesc), len(file_fsm_pb_files_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

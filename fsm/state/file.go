@@ -195,7 +195,7 @@ func (x *Txn) SeesFile(f *boardpb.File) {
 		return
 	}
 	old := x.FileSeen(loop)
-	next := &boardpb.FileSeen{Loop: loop, EndedRev: old.GetEndedRev(), Cursors: old.GetCursors()}
+	next := &boardpb.FileSeen{Loop: loop, EndedRev: old.GetEndedRev(), Cursors: old.GetCursors(), Parts: partsWithout(old, f)}
 	all := len(old.GetFiles()) <= fileTable.on(x.b).len()+MaxDeletedFiles/4 // else those of forgotten files go
 	for i, number := range old.GetFiles() {
 		if number != f.Number && (all || x.File(number) != nil) {
@@ -294,6 +294,10 @@ func (e *encoder) fileSeen(board string, v *boardpb.FileSeen) Sum {
 	e.added(5, uint64(len(v.Cursors)))
 	for _, c := range v.Cursors {
 		e.message(c, nil)
+	}
+	e.added(6, uint64(len(v.Parts)))
+	for _, p := range v.Parts {
+		e.u64s([]uint64{p.File, p.Version, uint64(p.Through)})
 	}
 	return e.sum()
 }

@@ -85,6 +85,11 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Ended":          8,
 	"Wait":           15,
 	"Post":           10,
+	"FileSeen":       6,
+	"FileView":       3,
+	"FileCreate":     10,
+	"FileInsert":     10,
+	"FileDelete":     10,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -113,7 +113,8 @@ func (x *Txn) AtWork(waits map[string]bool) func(principal string) bool {
 // TellEnded marks that a loop was told which members ended up to a rev.
 func (x *Txn) TellEnded(loop string, upTo uint64) {
 	old := x.FileSeen(loop)
-	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: upTo, Cursors: old.GetCursors()}, false)
+	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: upTo, Cursors: old.GetCursors(),
+		Parts: old.GetParts()}, false)
 }
 
 // SkipEndedMembers keeps a new loop from being told of the members that ended before it was opened.

@@ -46,7 +46,7 @@ func (x *Txn) PutCursor(loop string, c *boardpb.WatchCursor) {
 	old := x.FileSeen(loop)
 	all := append(slices.DeleteFunc(slices.Clone(old.GetCursors()), func(o *boardpb.WatchCursor) bool { return o.Pattern == c.Pattern }), c)
 	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: old.GetEndedRev(),
-		Cursors: all[max(0, len(all)-maxCursors):]}, false)
+		Cursors: all[max(0, len(all)-maxCursors):], Parts: old.GetParts()}, false)
 }
 
 // openingRev is the rev of the last change before the millisecond in which a loop was opened, or 0

@@ -54,6 +54,8 @@ var rules = []rule{
 		tool: "Nothing was written: " + look + ", merge, and " + again},
 
 	// Files.
+	{after: "not_seen", when: field("if_version"), step: "view_file",
+		tool: "Nothing was changed: call {mem_view} on $id, merge, then " + again + " with the version that it shows as expected_version"},
 	{after: "not_seen", when: keyPrefix("file:"), step: "view_file",
 		shell: "{files-view $id}, and write again with what you find, both with the same --loop ({loop-open})",
 		tool:  "Nothing was changed: call {mem_view} on $id, then " + again},

@@ -1,0 +1,62 @@
+package files
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// lineNumberBytes is what the number before a line takes in the text for a model.
+const lineNumberBytes = 7
+
+// shownWithin is Shown, cut to the lines that the view has room for. It always has room for one.
+func shownWithin(f *boardpb.File, o *boardpb.FileView) *boardpb.Result {
+	r := Shown(f, o.ViewRange)
+	if o.MaxBytes == 0 {
+		return r
+	}
+	end, room := 0, int(min(o.MaxBytes, 1<<30))
+	for line := range strings.Lines(string(r.Value)) {
+		if room -= len(line) + lineNumberBytes; room < 0 && end > 0 {
+			break
+		}
+		end += len(line)
+	}
+	r.Value = r.Value[:end]
+	return r
+}
+
+// seePart counts a view of some lines (feature level 3). The loop has seen the file once its views have covered,
+// from the top down, all that changed since the version that it knows. Otherwise the answer says what is left.
+func seePart(x *state.Txn, f *boardpb.File, r *boardpb.Result) {
+	loop := x.Command().Loop
+	if x.Loop(loop) == nil || sees(x, f) {
+		return
+	}
+	lineOf := func(at int) uint32 { return min(uint32(strings.Count(f.Text[:at], "\n")+1), r.File.Lines) }
+	start, end, changed := x.ChangedSince(f, state.SeenVersion(x.FileSeen(loop), f.Number))
+	from, to := max(lineOf(start), x.SeenThrough(f)+1), lineOf(max(start, end-1))
+	first, last := r.File.FromLine, r.File.FromLine+uint32(countLines(string(r.Value)))-1
+	switch {
+	case !changed, first <= from && last >= to:
+		x.SeesFile(f)
+		return
+	case first <= from && last >= from:
+		x.SeesFileThrough(f, last)
+		from = last + 1
+	}
+	r.File.UnseenFrom, r.File.UnseenTo = from, to
+}
+
+// mustBeAt refuses a write that names another version than the file's, where 0 is no file. Agents that share a loop
+// need this, because a view by one of them counts for all.
+func mustBeAt(version *uint64, path string, f *boardpb.File) *boardpb.Result {
+	switch {
+	case version == nil || *version == f.GetVersion():
+		return nil
+	case f == nil:
+		return missing(path)
+	}
+	return &boardpb.Result{Outcome: notSeen, Field: "if_version", Key: state.FileKey(f.Number), Version: f.Version, Author: f.Author, AuthorWallMs: f.WallMs}
+}

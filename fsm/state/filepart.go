@@ -1,0 +1,64 @@
+package state
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	// maxFileParts is how many files a loop can be reading in parts at once.
+	maxFileParts = 8
+	// maxChangesBack bounds the steps of the history that ChangedSince looks through.
+	maxChangesBack = 1000
+)
+
+// SeenThrough is the line of a file's current version up to which the calling loop has read it in parts, or 0.
+func (x *Txn) SeenThrough(f *boardpb.File) uint32 {
+	for _, p := range x.FileSeen(x.cmd.GetLoop()).GetParts() {
+		if p.File == f.Number && p.Version == f.Version {
+			return p.Through
+		}
+	}
+	return 0
+}
+
+// SeesFileThrough notes that the calling loop knows a file up to a line (feature level 3).
+func (x *Txn) SeesFileThrough(f *boardpb.File, line uint32) {
+	loop := x.cmd.GetLoop()
+	old := x.FileSeen(loop)
+	parts := append(partsWithout(old, f), &boardpb.FilePart{File: f.Number, Version: f.Version, Through: line})
+	seenTable.put(x, loop, &boardpb.FileSeen{Loop: loop, Files: old.GetFiles(), Versions: old.GetVersions(), EndedRev: old.GetEndedRev(),
+		Cursors: old.GetCursors(), Parts: parts[max(0, len(parts)-maxFileParts):]}, false)
+}
+
+func partsWithout(s *boardpb.FileSeen, f *boardpb.File) []*boardpb.FilePart {
+	return slices.DeleteFunc(slices.Clone(s.GetParts()), func(p *boardpb.FilePart) bool { return p.File == f.Number })
+}
+
+// ChangedSince bounds the bytes of a file that differ from an earlier version. They are all its bytes if the
+// history does not reach that far. A removal has from == to, and changed is false if the file was only moved.
+func (x *Txn) ChangedSince(f *boardpb.File, version uint64) (from, to int, changed bool) {
+	h, size := &x.head.files, len(f.Text)
+	from, tail := size, size
+	for n := h.nextChange; version > 0 && n > h.oldestChange && h.nextChange-n < maxChangesBack; n-- {
+		c, _ := lookup(x, fileChangeTable, revKey(n-1, ""))
+		if c.GetFile() != f.Number {
+			continue
+		}
+		if c.At > uint64(size) || len(c.Added) > size-int(c.At) { // only in a board that was brought from outside
+			break
+		}
+		if at := int(c.At); len(c.Added)+len(c.Removed) > 0 {
+			tail, size, changed = min(tail, size-at-len(c.Added)), size-len(c.Added)+len(c.Removed), true
+			if len(c.Removed) == 0 && len(c.Added) > 1 && c.Added[0] == '\n' { // it leaves the line before it as it was
+				at++
+			}
+			from = min(from, at)
+		}
+		if c.Version == version+1 {
+			return from, max(from, len(f.Text)-tail), changed
+		}
+	}
+	return 0, len(f.Text), true
+}
