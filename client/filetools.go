@@ -3,152 +3,172 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/modeltext"
+	"raftboard/internal/stepkey"
+	"raftboard/internal/tooldef"
 )
 
-// filePath is what every tool for files names but mem_rename.
-type filePath struct {
-	Path string `json:"path"`
+// fileInput has the arguments of all tools for files but mem_wait. Each schema admits only its own.
+type fileInput struct {
+	Path, Text string
+	ViewRange  []int64 `json:"view_range"`
+	FileText   string  `json:"file_text"`
+	OldStr     string  `json:"old_str"`
+	NewStr     string  `json:"new_str"`
+	InsertLine int64   `json:"insert_line"`
+	InsertText string  `json:"insert_text"`
+	OldPath    string  `json:"old_path"`
+	NewPath    string  `json:"new_path"`
+
+	ExpectedVersion *uint64 `json:"expected_version"`
 }
 
-func (in filePath) lack() string { return missing("path", in.Path != "") }
-
-type viewInput struct {
-	filePath
-	ViewRange []line `json:"view_range"`
-}
-
-func (in viewInput) lack() string {
-	if n := len(in.ViewRange); in.ViewRange != nil && n != 2 {
-		return fmt.Sprintf("view_range has %d numbers, not 2", n)
-	}
-	return in.filePath.lack()
-}
-
-type createInput struct {
-	filePath
-	FileText *string `json:"file_text"`
-}
-
-func (in createInput) lack() string {
-	return cmp.Or(in.filePath.lack(), missing("file_text", in.FileText != nil))
-}
-
-type strReplaceInput struct {
-	filePath
-	OldStr string `json:"old_str"`
-	NewStr string `json:"new_str"`
-}
-
-func (in strReplaceInput) lack() string {
-	return cmp.Or(in.filePath.lack(), missing("old_str", in.OldStr != ""))
-}
-
-type insertInput struct {
-	filePath
-	InsertLine *whole `json:"insert_line"`
-	InsertText string `json:"insert_text"`
-}
-
-func (in insertInput) lack() string {
-	return cmp.Or(in.filePath.lack(), missing("insert_line", in.InsertLine != nil), missing("insert_text", in.InsertText != ""))
-}
-
-type appendLinesInput struct {
-	filePath
-	Text string `json:"text"`
-}
-
-func (in appendLinesInput) lack() string {
-	return cmp.Or(in.filePath.lack(), missing("text", in.Text != ""))
-}
-
-type renameInput struct {
-	OldPath string `json:"old_path"`
-	NewPath string `json:"new_path"`
-}
-
-func (in renameInput) lack() string {
-	return cmp.Or(missing("old_path", in.OldPath != ""), missing("new_path", in.NewPath != ""))
-}
-
-// line is the number of a line, or -1 for the last one: 3, and 3.0 too.
-type line int64
-
-func (l *line) UnmarshalJSON(text []byte) error {
-	if string(text) == "-1" {
-		*l = -1
-		return nil
-	}
-	var n whole
-	err := n.UnmarshalJSON(text)
-	*l = line(n)
-	return err
-}
-
-func memView(ctx context.Context, box toolbox, in viewInput) (*Observation, error) {
-	var lines []int64
-	for _, l := range in.ViewRange {
-		lines = append(lines, int64(l))
-	}
+func memView(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
 	if IsFileVersion(in.Path) {
-		return ofFile(box.b.ViewFileVersion(ctx, in.Path, box.reading(), lines...))
+		return viewVersion(ctx, box, in)
 	}
-	return ofFile(box.w.ViewFile(ctx, in.Path, lines...))
+	if slices.Equal(in.ViewRange, []int64{1, -1}) {
+		in.ViewRange = nil
+	}
+	r, err := viewPage(ctx, box, in)
+	seen, err := ofFile(r, err)
+	if err != nil || r.File.GetPath() == "" && len(r.File.GetRows()) == 0 || r.File.GetDeleted() {
+		return seen, err
+	}
+	first, last, end := 1, -1, max(int(r.File.Lines), len(r.File.Rows))
+	if in.ViewRange != nil {
+		first, last = int(min(in.ViewRange[0], int64(end)+1)), int(min(in.ViewRange[1], int64(end)))
+	}
+	if last != -1 {
+		end = last
+	}
+	if len(r.File.Rows) > 0 {
+		seen.Text = modeltext.SkipRows(seen.Text, "\n", first-1)
+	}
+	text, kept, _ := modeltext.FirstRows(seen.Text, "\n", max(0, end-first+1))
+	switch next := first + kept; {
+	case kept == 0 && next <= end:
+		text = afterFence(text, fmt.Sprintf("Line %d is too long to show. To read on, call bb_read with key %s@%d and from_line %[1]d.", first, r.Key, r.Version))
+	case next <= end:
+		text = afterFence(text, fmt.Sprintf("For the rest, view it again with view_range [%d,%d].", next, last))
+	case r.File.UnseenFrom > 0:
+		text = afterFence(text, fmt.Sprintf("The file counts as viewed once you have also viewed the lines %d to %d.", r.File.UnseenFrom, r.File.UnseenTo))
+	}
+	seen.Text = text
+	return seen, nil
 }
 
-func memCreate(ctx context.Context, box toolbox, in createInput) (*Observation, error) {
-	return ofFile(box.w.CreateFile(ctx, in.Path, *in.FileText, FileOptions{}))
+// viewBytes is how much of a file the board shows, so that it counts as seen only what fits in the answer.
+const viewBytes = 24_000
+
+func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, error) {
+	r, err := box.w.viewFile(ctx, &boardpb.FileView{Path: in.Path, ViewRange: in.ViewRange, MaxBytes: viewBytes})
+	if belowLevel3(err) {
+		r, err = box.w.ViewFile(ctx, in.Path, in.ViewRange...)
+	}
+	// The board takes no range for a directory, and a model needs one to continue a long listing.
+	if refused, is := errors.AsType[*Error](err); is && strings.Contains(refused.Result.Message, "a directory has no lines") {
+		return box.w.ViewFile(WithIdempotencyKey(ctx, stepkey.Next(stringFrom(ctx, identityKey))), in.Path)
+	}
+	return r, err
 }
 
-func memStrReplace(ctx context.Context, box toolbox, in strReplaceInput) (*Observation, error) {
+// belowLevel3 reports that the cluster refuses a field of feature level 3, or did when the first try arrived.
+func belowLevel3(err error) bool {
+	return errors.Is(err, ErrNotActive) || errors.Is(err, ErrRequestIDReused)
+}
+
+// atExpectedVersion makes a write depend on the version that the model names. An older cluster cannot compare
+// and write in one step, so there the write follows a view that counts for no loop.
+func atExpectedVersion(ctx context.Context, box toolbox, in fileInput, write func(FileOptions) (*boardpb.Result, error)) (*Observation, error) {
+	r, err := write(FileOptions{IfVersion: in.ExpectedVersion})
+	if in.ExpectedVersion == nil || !errors.Is(err, ErrNotActive) {
+		return ofFile(r, err)
+	}
+	now, err := box.b.ViewFile(WithIdempotencyKey(ctx, ""), in.Path)
+	switch {
+	case err != nil && (*in.ExpectedVersion > 0 || !errors.Is(err, ErrNotFound)):
+		return nil, err
+	case now.GetVersion() != *in.ExpectedVersion:
+		return nil, &Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_SEEN, Field: "if_version", Key: now.Key, Version: now.Version,
+			Message: fmt.Sprintf("it is at version %d, and you named %d", now.Version, *in.ExpectedVersion)}}
+	}
+	return ofFile(write(FileOptions{}))
+}
+
+// afterFence adds a line to the answer of a view, whose status line stays the last one.
+func afterFence(text, note string) string {
+	if i := strings.LastIndex(text, ">\nShared memory: "); i >= 0 && i+1 == strings.LastIndexByte(text, '\n') {
+		return text[:i+1] + "\n" + note + text[i+1:]
+	}
+	return text + "\n" + note
+}
+
+// viewVersion shows an earlier version of a file. A long one comes in the pages of bb_read.
+func viewVersion(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
+	seen, err := ofFile(box.b.ViewFileVersion(ctx, in.Path, box.reading(), in.ViewRange...))
+	if err != nil || len(seen.Text) <= modeltext.MaxAnswer {
+		return seen, err
+	}
+	page := readInput{Key: fmt.Sprintf("%s@%d", seen.Ref, seen.Version)}
+	if in.ViewRange != nil {
+		page.FromLine, page.ToLine = uint64(in.ViewRange[0]), uint64(max(0, in.ViewRange[1]))
+	}
+	return bbRead(ctx, box, page)
+}
+
+func memCreate(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
+	return atExpectedVersion(ctx, box, in, func(opts FileOptions) (*boardpb.Result, error) {
+		return box.w.CreateFile(ctx, in.Path, in.FileText, opts)
+	})
+}
+
+func memStrReplace(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
 	return ofFile(box.w.ReplaceInFile(ctx, in.Path, in.OldStr, in.NewStr, FileOptions{}))
 }
 
-func memInsert(ctx context.Context, box toolbox, in insertInput) (*Observation, error) {
-	return ofFile(box.w.InsertIntoFile(ctx, in.Path, int64(*in.InsertLine), in.InsertText, FileOptions{}))
+func memInsert(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
+	return atExpectedVersion(ctx, box, in, func(opts FileOptions) (*boardpb.Result, error) {
+		return box.w.InsertIntoFile(ctx, in.Path, in.InsertLine, in.InsertText, opts)
+	})
 }
 
-func memAppend(ctx context.Context, box toolbox, in appendLinesInput) (*Observation, error) {
+func memAppend(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
 	return ofFile(box.w.AppendToFile(ctx, in.Path, in.Text, FileOptions{}))
 }
 
-func memDelete(ctx context.Context, box toolbox, in filePath) (*Observation, error) {
-	return ofFile(box.w.DeleteFile(ctx, in.Path, FileOptions{}))
+func memDelete(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
+	return atExpectedVersion(ctx, box, in, func(opts FileOptions) (*boardpb.Result, error) {
+		return box.w.DeleteFile(ctx, in.Path, opts)
+	})
 }
 
-func memRename(ctx context.Context, box toolbox, in renameInput) (*Observation, error) {
+func memRename(ctx context.Context, box toolbox, in fileInput) (*Observation, error) {
 	return ofFile(box.w.RenameFile(ctx, in.OldPath, in.NewPath, FileOptions{}))
 }
 
 type waitInput struct {
-	Path     *string  `json:"path"`
-	Timeout  *float64 `json:"timeout"`
-	Watch    []string `json:"watch"`
-	AfterRev whole    `json:"after_rev"`
-	Stay     bool     `json:"stay"`
-}
-
-func (in waitInput) lack() string {
-	if n := len(in.Watch); n > 15 {
-		return fmt.Sprintf("watch has %d patterns; at most 15", n)
-	}
-	return missing("path", in.Path == nil || *in.Path != "")
+	Path     string
+	Timeout  *float64
+	Watch    []string
+	AfterRev uint64 `json:"after_rev"`
+	Stay     bool
 }
 
 func memWait(ctx context.Context, box toolbox, in waitInput) (*Observation, error) {
-	op := &boardpb.FileWait{WaitMs: MaxNewsWait.Milliseconds(), Watch: in.Watch, AfterRev: uint64(in.AfterRev), Stay: in.Stay}
+	longest := cmp.Or(tooldef.LongestWait(ctx), MaxNewsWait)
+	op := &boardpb.FileWait{WaitMs: longest.Milliseconds(), Watch: in.Watch, AfterRev: in.AfterRev, Stay: in.Stay}
 	if in.Timeout != nil {
-		op.WaitMs = int64(min(max(*in.Timeout, 0), MaxNewsWait.Seconds()) * 1000)
+		op.WaitMs = int64(min(max(*in.Timeout, 0), longest.Seconds()) * 1000)
 	}
-	if in.Path != nil {
-		op.Watch = append(op.Watch, *in.Path)
+	if in.Path != "" {
+		op.Watch = append(op.Watch, in.Path)
 	}
 	return ofFile(box.w.Do(ctx, &boardpb.Command{Op: &boardpb.Command_FileWait{FileWait: op}}))
 }
@@ -166,22 +186,14 @@ func ofFile(r *boardpb.Result, err error) (*Observation, error) {
 
 // MemoryTool translates the input of shared_memory, the single tool that some prompts are written for, into
 // a call of a mem_ tool: {"command":"view","path":…} is mem_view with {"path":…}. Such a tool has one
-// schema for all commands, so an argument that is null counts as left out. The error is an *Error.
+// schema for all commands, so a blank argument of another command counts as left out. The error is an *Error.
 func MemoryTool(input []byte) (name string, arguments []byte, err error) {
-	var fields map[string]json.RawMessage
-	var command string
-	valid := json.Unmarshal(input, &fields) == nil && json.Unmarshal(fields["command"], &command) == nil
-	var commands []string
-	for _, t := range Tools() {
-		if name, is := strings.CutPrefix(t.Name, "mem_"); is {
-			commands = append(commands, name)
-		}
+	if name, arguments, err = tooldef.Translate(tooldef.SharedMemory, input); err != nil {
+		return "", nil, untranslatable(err)
 	}
-	if !valid || !slices.Contains(commands, command) {
-		return "", nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "command",
-			Message: "the input must be a JSON object whose command is one of " + strings.Join(commands, ", ")}}
-	}
-	maps.DeleteFunc(fields, func(field string, value json.RawMessage) bool { return field == "command" || string(value) == "null" })
-	arguments, err = json.Marshal(fields)
-	return "mem_" + command, arguments, err
+	return name, arguments, nil
+}
+
+func untranslatable(err error) error {
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "command", Message: err.Error()}}
 }

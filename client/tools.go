@@ -7,15 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"slices"
 	"strings"
-	"unicode/utf8"
+	"sync"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
-	"raftboard/internal/strictjson"
 	"raftboard/internal/tooldef"
 	wirepb "raftboard/transport/pb"
 )
@@ -30,6 +27,14 @@ type Tool struct {
 
 // Tools are the functions that UseTool runs.
 func Tools() []Tool { return toolsWithout(nil) }
+
+// MemoryTools are shared_memory and swarm_wait, which some prompts expect in place of the mem_ tools. UseTool runs them too.
+func MemoryTools() (tools []Tool) {
+	for _, d := range tooldef.MemoryTools(0) {
+		tools = append(tools, Tool{d.Name, d.Description, d.Schema})
+	}
+	return tools
+}
 
 func toolsWithout(surfaces []boardpb.Surface) []Tool {
 	out := []Tool{}
@@ -74,7 +79,8 @@ type Observation struct {
 // that a write may have happened, and the same call under the same identity (WithIdempotencyKey)
 // finds out. A call that can succeed only in a Loop gives ErrNeedsLoop, together with an Observation.
 //
-// It also runs the tool shared_memory, which Tools does not list: see MemoryTool.
+// It also runs the MemoryTools. An input may differ from the schema where it has only one meaning, as "5" for 5.
+// A text has at most 28,000 bytes, and says how to get the rest.
 func (b *Board) UseTool(ctx context.Context, name string, input []byte) (*Observation, error) {
 	return use(ctx, toolbox{b: b, w: b.writes}, name, input)
 }
@@ -94,8 +100,10 @@ type toolbox struct {
 
 func (t toolbox) reading() ReadOptions { return ReadOptions{Loop: t.loop} }
 
+type toolFunc func(ctx context.Context, box toolbox, schema, input []byte) (*Observation, error)
+
 // constant: the function of each tool that package tooldef defines.
-var toolFuncs = map[string]func(context.Context, toolbox, []byte) (*Observation, error){
+var toolFuncs = map[string]toolFunc{
 	"bb_list":         typed(bbList),
 	"bb_read":         typed(bbRead),
 	"bb_write":        typed(bbWrite),
@@ -111,9 +119,14 @@ var toolFuncs = map[string]func(context.Context, toolbox, []byte) (*Observation,
 }
 
 // use finds the tool, and tells the model what was refused.
-func use(ctx context.Context, box toolbox, name string, input []byte) (*Observation, error) {
+func use(ctx context.Context, box toolbox, name string, input []byte) (seen *Observation, err error) {
+	defer func() {
+		if seen != nil {
+			seen.Text = modeltext.Clip(name, seen.Text)
+		}
+	}()
 	box.tool = name
-	seen, err := box.run(ctx, name, input)
+	seen, err = box.run(ctx, name, input)
 	refused, is := errors.AsType[*Error](err)
 	switch {
 	case !is:
@@ -126,161 +139,90 @@ func use(ctx context.Context, box toolbox, name string, input []byte) (*Observat
 	return nil, err
 }
 
-func (t toolbox) run(ctx context.Context, name string, input []byte) (_ *Observation, err error) {
-	if name == modeltext.MemoryTool {
-		if name, input, err = MemoryTool(input); err != nil {
-			return nil, err
-		}
-	}
-	if run, known := toolFuncs[name]; known {
-		return run(ctx, t, input)
+func (t toolbox) run(ctx context.Context, name string, input []byte) (*Observation, error) {
+	name, input, err := tooldef.Translate(name, input)
+	if err != nil {
+		return nil, untranslatable(err)
 	}
 	var known []string
-	for _, one := range Tools() {
-		known = append(known, one.Name)
+	for _, d := range tooldef.All(0) {
+		if known = append(known, d.Name); d.Name == name {
+			return toolFuncs[name](ctx, t, d.Schema, input)
+		}
 	}
-	return badInput(fmt.Sprintf("no tool is called %q; there are %s", clip(name), strings.Join(known, ", "))), nil
+	return badInput(fmt.Sprintf("no tool is called %.64q; there are %s", name, strings.Join(known, ", "))), nil
 }
 
 func badInput(text string) *Observation { return &Observation{Outcome: "bad_request", Text: text} }
 
-func clip(s string) string { return s[:min(len(s), 64)] }
-
-// typed reads the input of a tool into its struct. What the schema says of single fields is
-// checked by the server, which says it better; here is only what a struct cannot hold.
-func typed[T interface{ lack() string }](run func(context.Context, toolbox, T) (*Observation, error)) func(context.Context, toolbox, []byte) (*Observation, error) {
-	return func(ctx context.Context, box toolbox, input []byte) (*Observation, error) {
-		if !utf8.Valid(input) { // the decoder would put other characters in its place
-			return badInput("the input is not UTF-8"), nil
-		}
+// typed reads the input of a tool into its struct.
+func typed[T any](run func(context.Context, toolbox, T) (*Observation, error)) toolFunc {
+	return func(ctx context.Context, box toolbox, schema, input []byte) (*Observation, error) {
 		var in T
-		d := json.NewDecoder(bytes.NewReader(input))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&in); err != nil {
-			if syntax := (*json.SyntaxError)(nil); errors.As(err, &syntax) {
-				return badInput("the input is no JSON object: " + err.Error()), nil
-			}
-			return badInput("the input does not fit the tool's schema: " + strictjson.Describe(err)), nil
-		}
-		if _, err := d.Token(); err != io.EOF {
-			return badInput("the input is more than one JSON document"), nil
-		}
-		if strictjson.HasLoneSurrogate(input) {
-			return badInput("the input contains half of a surrogate pair"), nil
-		}
-		if why := in.lack(); why != "" {
-			return badInput("the input does not fit the tool's schema: " + why), nil
+		if err := tooldef.Decode(schema, input, &in); err != nil {
+			return badInput(err.Error()), nil
 		}
 		return run(ctx, box, in)
 	}
 }
 
-// whole is a number of JSON without a fraction: 3, and 3.0 too.
-type whole uint64
-
-func (w *whole) UnmarshalJSON(text []byte) error {
-	var n float64
-	if err := json.Unmarshal(text, &n); err != nil || n != math.Trunc(n) || n < 0 || n > 1<<53-1 {
-		return fmt.Errorf("%s is no whole number from 0 to 2^53-1", clip(string(text)))
-	}
-	*w = whole(n)
-	return nil
-}
-
 type listInput struct {
-	Prefix string `json:"prefix"`
-	After  string `json:"after"`
-	Limit  *whole `json:"limit"`
+	Prefix, After string
+	Limit         int
 }
-
-func (in listInput) lack() string { return between("limit", in.Limit, 1, 200) }
 
 type readInput struct {
-	Key        string `json:"key"`
-	FromLine   *whole `json:"from_line"`
-	ToLine     *whole `json:"to_line"`
-	FromByte   *whole `json:"from_byte"`
-	ToByte     *whole `json:"to_byte"`
-	LimitBytes *whole `json:"limit_bytes"`
+	Key        string
+	FromLine   uint64 `json:"from_line"`
+	ToLine     uint64 `json:"to_line"`
+	FromByte   uint64 `json:"from_byte"`
+	ToByte     uint64 `json:"to_byte"`
+	LimitBytes int    `json:"limit_bytes"`
 }
 
-func (in readInput) lack() string {
-	return cmp.Or(missing("key", in.Key != ""), between("from_line", in.FromLine, 1, 1<<53), between("to_line", in.ToLine, 1, 1<<53),
-		between("to_byte", in.ToByte, 1, 1<<53), between("limit_bytes", in.LimitBytes, 1, 256<<10))
-}
-
-// about is what comes with whatever is written.
-type about struct {
-	Summary    string   `json:"summary"`
-	Cites      []string `json:"cites"`
-	Source     string   `json:"source"`
-	Generation *whole   `json:"generation"`
-}
-
-func (a about) lack() string {
-	return cmp.Or(missing("summary", a.Summary != ""), between("generation", a.Generation, 1, 1<<53))
-}
-
+// writeInput has the arguments of bb_write and bb_append. Each schema admits only its own.
 type writeInput struct {
-	Key             string  `json:"key"`
-	Content         *string `json:"content"`
-	ExpectedVersion *whole  `json:"expected_version"`
-	about
+	Key, Content, Summary, Source string
+	Cites                         []string
+	Generation                    uint64
+	ExpectedVersion               uint64 `json:"expected_version"`
+	ForClaim                      string `json:"for_claim"`
 }
 
-func (in writeInput) lack() string {
-	return cmp.Or(missing("key", in.Key != ""), missing("content", in.Content != nil),
-		missing("expected_version", in.ExpectedVersion != nil), in.about.lack())
-}
-
-type appendInput struct {
-	Key      string  `json:"key"`
-	Content  *string `json:"content"`
-	ForClaim string  `json:"for_claim"`
-	about
-}
-
-func (in appendInput) lack() string {
-	return cmp.Or(missing("key", in.Key != ""), missing("content", in.Content != nil), in.about.lack())
-}
-
-func missing(name string, there bool) string {
-	if there {
-		return ""
-	}
-	return name + " is missing"
-}
-
-func between(name string, n *whole, least, most uint64) string {
-	if n == nil || uint64(*n) >= least && uint64(*n) <= most {
-		return ""
-	}
-	return fmt.Sprintf("%s is %d, not %d to %d", name, *n, least, most)
-}
-
-func (w *whole) or0() uint64 {
-	if w == nil {
-		return 0
-	}
-	return uint64(*w)
-}
+// The pages of bb_list and bb_read, and how much of an item's task comes with a later version of it.
+const (
+	listedKeys = 200
+	readBytes  = 16 << 10
+	taskBytes  = 1 << 10
+)
 
 func bbList(ctx context.Context, box toolbox, in listInput) (*Observation, error) {
-	answer, _, err := box.b.list(ctx, &wirepb.ListQuery{Prefix: &in.Prefix, After: in.After, Limit: uint32(in.Limit.or0()),
-		Text: true, Nonce: randomHex(8)}, box.reading())
+	text, err := modeltext.Fit(cmp.Or(in.Limit, listedKeys), 1, func(limit int) (string, error) {
+		answer, _, err := box.b.list(ctx, &wirepb.ListQuery{Prefix: &in.Prefix, After: in.After, Limit: uint32(limit),
+			Text: true, Nonce: randomHex(8)}, box.reading())
+		return answer.GetText(), err
+	})
 	if err != nil {
 		return nil, err
 	}
-	return &Observation{Outcome: "ok", Text: answer.GetText()}, nil
+	return &Observation{Outcome: "ok", Text: text}, nil
 }
 
 func bbRead(ctx context.Context, box toolbox, in readInput) (*Observation, error) {
-	answer, _, err := box.b.Content(ctx, &wirepb.ContentQuery{Key: in.Key, FromLine: in.FromLine.or0(), ToLine: in.ToLine.or0(),
-		FromByte: in.FromByte.or0(), ToByte: in.ToByte.or0(), LimitBytes: uint32(in.LimitBytes.or0()), Nonce: randomHex(8), Itemized: true}, box.reading())
+	var answer *wirepb.ContentAnswer
+	aboutItem := sync.OnceValue(func() string { return box.aboutItem(ctx, in.Key, answer.Version) })
+	text, err := modeltext.Fit(min(cmp.Or(in.LimitBytes, readBytes), modeltext.MaxAnswer), 1, func(limit int) (_ string, err error) {
+		answer, _, err = box.b.Content(ctx, &wirepb.ContentQuery{Key: in.Key, FromLine: in.FromLine, ToLine: in.ToLine,
+			FromByte: in.FromByte, ToByte: in.ToByte, LimitBytes: uint32(limit), Nonce: randomHex(8), Itemized: true}, box.reading())
+		if answer.GetExists() && answer.From == 0 && !strings.ContainsAny(in.Key, "@:") {
+			return answer.Text + aboutItem(), nil
+		}
+		return answer.GetText(), err
+	})
 	if err != nil {
 		return nil, err
 	}
-	seen := &Observation{Outcome: "ok", Text: answer.GetText(), Version: answer.GetVersion()}
+	seen := &Observation{Outcome: "ok", Text: text, Version: answer.GetVersion()}
 	if answer.GetExists() {
 		key, _, _ := strings.Cut(in.Key, "@")
 		seen.Ref = fmt.Sprintf("%s@%d", key, answer.GetVersion())
@@ -288,14 +230,37 @@ func bbRead(ctx context.Context, box toolbox, in readInput) (*Observation, error
 	return seen, nil
 }
 
+// aboutItem tells what the newest version of an item hides: its task, once a result or a draft has replaced that,
+// and where its result is. It is "" for any other key, for which the board refuses the question.
+func (t toolbox) aboutItem(ctx context.Context, key string, shown uint64) (text string) {
+	page, _, _ := t.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_DONE,
+		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_PARKED}}, ReadOptions{})
+	if len(page.GetLeases()) == 0 {
+		return ""
+	}
+	l := page.Leases[0].Lease
+	if l.State == boardpb.LeaseState_LEASE_STATE_DONE {
+		text = fmt.Sprintf("\nThis item is done by %s, result: %s.", l.Owner, cmp.Or(l.ResultRef, "none"))
+	}
+	if l.PostedVersion == 0 || l.PostedVersion >= shown {
+		return text
+	}
+	ref := fmt.Sprintf("%s@%d", key, l.PostedVersion)
+	task, _, err := t.b.Content(ctx, &wirepb.ContentQuery{Key: ref, LimitBytes: taskBytes, Nonce: randomHex(8)}, t.reading())
+	if err != nil {
+		return text + "\nIts task could not be read. To try again, call bb_read with key " + ref
+	}
+	return text + "\nIts task was posted as " + ref + ":\n" + task.Text
+}
+
 func bbWrite(ctx context.Context, box toolbox, in writeInput) (*Observation, error) {
-	r, err := box.w.Set(ctx, in.Key, jsonString(*in.Content), SetOptions{IfVersion: in.ExpectedVersion.or0(), Summary: in.Summary,
-		Cites: in.Cites, Source: in.Source, Generation: in.Generation.or0()})
+	r, err := box.w.Set(ctx, in.Key, jsonString(in.Content), SetOptions{IfVersion: in.ExpectedVersion, Summary: in.Summary,
+		Cites: in.Cites, Source: in.Source, Generation: in.Generation})
 	return box.written(ctx, r, in.Summary, err)
 }
 
-func bbAppend(ctx context.Context, box toolbox, in appendInput) (*Observation, error) {
-	opts := AppendOptions{Summary: in.Summary, Cites: in.Cites, Source: in.Source, Generation: in.Generation.or0(), Unique: true}
+func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, error) {
+	opts := AppendOptions{Summary: in.Summary, Cites: in.Cites, Source: in.Source, Generation: in.Generation, Unique: true}
 	said := in.Summary
 	if in.ForClaim != "" {
 		claim := &boardpb.LeaseRef{Key: in.ForClaim, Generation: opts.Generation}
@@ -312,7 +277,7 @@ func bbAppend(ctx context.Context, box toolbox, in appendInput) (*Observation, e
 		}
 		said += "\nsaved as partial work on " + claim.Key
 	}
-	r, err := box.w.Append(ctx, in.Key, jsonString(*in.Content), opts)
+	r, err := box.w.Append(ctx, in.Key, jsonString(in.Content), opts)
 	if r.GetLate() {
 		said += "; your claim has ended, so stop working on it"
 	}

@@ -133,7 +133,7 @@ func (r refusal) argument(name string) string {
 // overview is the tool that shows what there is, in the part of the board that the refused tool works on.
 func (c Call) overview(wordTool func(string) string) string {
 	switch family, _, _ := strings.Cut(c.Verb, "_"); {
-	case family == "mem", c.Verb == "shared_memory":
+	case family == "mem", c.Verb == "shared_memory", c.Verb == "swarm_wait":
 		return wordTool("mem_view") + " on /shared_memory"
 	case family == "phase", family == "msg":
 		return wordTool(family + "_read")

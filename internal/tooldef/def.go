@@ -1,6 +1,7 @@
 package tooldef
 
 import (
+	"context"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -28,6 +29,19 @@ type Def struct {
 // All returns fresh definitions, in the order in which they are offered. A host that must answer
 // within a time names it as longestWait; with 0, only the board limits a wait.
 func All(longestWait time.Duration) []Def { return append(keyTools(), fileTools(longestWait)...) }
+
+type longestWaitKey struct{}
+
+// WithLongestWait makes the client's tools end their waits within the time that All was given.
+func WithLongestWait(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, longestWaitKey{}, d)
+}
+
+// LongestWait returns what WithLongestWait set, or 0.
+func LongestWait(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(longestWaitKey{}).(time.Duration)
+	return d
+}
 
 func objectSchema(required, properties string) []byte {
 	return []byte(`{"type":"object","properties":{` + properties + `},"required":[` + required + `],"additionalProperties":false}`)

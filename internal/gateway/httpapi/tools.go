@@ -22,7 +22,7 @@ func toolRoutes() group {
 type tools struct{ catalog *toolset.Catalog }
 
 type listToolsInput struct {
-	Toolsets string `query:"toolsets" doc:"What to add to the default tools: phases, transcript or all."`
+	Toolsets string `query:"toolsets" doc:"What to add to the default tools: phases, supervisor, transcript, moderator, memory or all."`
 	reading
 }
 

@@ -27,6 +27,7 @@ type handler struct {
 	catalog func() *toolset.Catalog
 	loops   lease.Loops
 	waits   openWaits
+	guided  guided
 
 	mu      sync.Mutex
 	servers map[toolset.Set]http.Handler
@@ -44,6 +45,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem.Write(w, refused.Result)
 		return
 	}
+	s.guided, s.guideID = &h.guided, guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
 	defer h.waits.follow(w, r, s)()
 	// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
 	h.server(set).ServeHTTP(&answerWriter{ResponseWriter: w}, r.WithContext(s.in(context.WithoutCancel(r.Context()))))

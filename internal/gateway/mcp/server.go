@@ -3,6 +3,7 @@ package mcp
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
@@ -22,6 +23,10 @@ type session struct {
 	endCalls context.Context
 	endWaits context.Context // nil: waits end with the other calls
 	keeper   *keeper         // nil at a node
+
+	guided   *guided // nil in a bridge, which has hadGuide instead
+	guideID  guideID
+	hadGuide atomic.Bool
 }
 
 type sessionKey struct{}
@@ -58,7 +63,7 @@ func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
 }
 
 func (s *session) instructions(ctx context.Context) string {
-	return modeltext.Prompt(modeltext.MCP, s.agent.Board, s.settings(ctx))
+	return modeltext.Instructions(s.agent.Board, s.agent.Principal, s.settings(ctx))
 }
 
 func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.Server {
@@ -81,6 +86,7 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 					seen.Text += s.keeper.stillHeld(ctx)
 				}
 			}
+			s.addGuide(ctx, seen, set)
 			// Some hosts show structured content in place of the text, which would drop the fence.
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil
 		})
@@ -89,7 +95,8 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 	// Some hosts ignore a server's instructions.
 	server.AddPrompt(&sdk.Prompt{Name: "instructions", Description: "How to work on this board"},
 		func(ctx context.Context, _ *sdk.GetPromptRequest) (*sdk.GetPromptResult, error) {
-			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: sessionOf(ctx).instructions(ctx)}}}}, nil
+			s := sessionOf(ctx)
+			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: s.guide(s.settings(ctx), set)}}}}, nil
 		})
 	server.AddReceivingMiddleware(fitToBoard(set))
 	return server

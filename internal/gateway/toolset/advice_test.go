@@ -45,8 +45,8 @@ func TestTheCallForMoreRepeatsWhatWasAskedFor(t *testing.T) {
 
 func TestAWrongTypeIsNamedInTheSchemasWords(t *testing.T) {
 	run(t, func(t *testing.T, ann, _ *model) {
-		ann.call("bad_request", `: timeout has a JSON string in place of a number\.`, `mem_wait {"timeout":"1"}`)
-		ann.call("bad_request", `: cites has a JSON string in place of an array\.`, `bb_append {"cites":"facts/a@1"}`)
+		ann.call("bad_request", `: timeout has a JSON boolean in place of a number\.`, `mem_wait {"timeout":true}`)
+		ann.call("bad_request", `: cites has a JSON string in place of an array\.`, `bb_append {"cites":"facts/a@1, facts/b@1"}`)
 		ann.call("bad_request", `: content has a JSON object in place of a string\.`, `bb_append {"content":{"a":1}}`)
 	})
 }

@@ -101,7 +101,25 @@ func (a *Agent) granted(h lease.Handle, r *boardpb.Result) string {
 		return "ends in " + span(r.ExpiresInMs) + " unless you extend it"
 	}
 	a.Keeper.Granted(h, time.Duration(r.DurationMs)*time.Millisecond)
-	return "renewed for you while this session lasts"
+	return keptAlive
+}
+
+const keptAlive = "renewed for you while this session lasts"
+
+// keeps reports whether the keeper renews the leases of a loop, so that a countdown would mislead the model.
+func (a *Agent) keeps(ctx context.Context, loop string) (kept bool) {
+	return a.Keeper != nil && a.inLoop(ctx, func(own *client.Loop) error {
+		kept = own.ID() == loop
+		return nil
+	}) == nil && kept
+}
+
+// lasts completes the sentence "the lease" for one that was just renewed.
+func (a *Agent) lasts(ctx context.Context, h lease.Handle, r *boardpb.Result) string {
+	if a.keeps(ctx, h.Loop) {
+		return "is " + keptAlive
+	}
+	return "has " + span(r.ExpiresInMs) + " left"
 }
 
 func (a *Agent) finished(key string, generation uint64) {

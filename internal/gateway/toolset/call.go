@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/modeltext"
+	"raftboard/internal/tooldef"
 )
 
 // MaxWait caps every wait, because several hosts cut a call after a minute.
@@ -25,9 +26,6 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 	if len(input) == 0 || string(input) == "null" {
 		input = []byte("{}")
 	}
-	if name == modeltext.MemoryTool {
-		return useClientTool(ctx, a, name, input)
-	}
 	i := slices.IndexFunc(c.tools, func(t Tool) bool { return t.Name == name })
 	if i < 0 {
 		var known []string
@@ -39,7 +37,10 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 	}
 	seen, err := c.tools[i].run(ctx, a, input)
 	if refused, is := errors.AsType[*client.Error](err); is && !forHost(refused.Result) {
-		return a.board().ToolRefusal(ctx, name, refused.Result), nil
+		seen, err = a.board().ToolRefusal(ctx, name, refused.Result), nil
+	}
+	if seen != nil {
+		seen.Text = modeltext.Clip(name, seen.Text)
 	}
 	return seen, err
 }
@@ -68,20 +69,29 @@ func Explain(name string, err error) *client.Observation {
 	return &client.Observation{Outcome: modeltext.Outcome(r), Text: text}
 }
 
-// Failed reports whether a call was refused. A claim that got nothing has failed, so that nobody
-// takes it for a grant. A wait that saw no news has not.
+// Failed reports whether a call was refused. An empty queue, a wait that ends and a phase that is still at work
+// are ordinary answers, because some hosts tell a model to correct every call that fails.
 func Failed(name string, seen *client.Observation) bool {
-	return seen.Outcome != "ok" && (seen.Outcome != "timeout" || name == "bb_claim")
+	return seen.Outcome != "ok" && seen.Outcome != "timeout" && (seen.Outcome != "not_ready" || name != "phase_read")
 }
 
 // Waits reports whether a call asks to wait for others.
 func Waits(name string, input []byte) bool {
-	var in struct{ Wait float64 }
-	return name == "mem_wait" || json.Unmarshal(input, &in) == nil && in.Wait > 0
+	var in struct{ Wait json.RawMessage }
+	meant, _, _ := tooldef.Translate(name, input) // a bad input is refused at once
+	return meant == "mem_wait" || json.Unmarshal(input, &in) == nil && !tooldef.Blank(in.Wait)
 }
 
 func ok(format string, args ...any) (*client.Observation, error) {
 	return &client.Observation{Outcome: "ok", Text: fmt.Sprintf(format, args...)}, nil
+}
+
+// answer is the text of a call that succeeded, or its error.
+func answer(text string, err error) (*client.Observation, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &client.Observation{Outcome: "ok", Text: text}, nil
 }
 
 func badInput(format string, args ...any) error {

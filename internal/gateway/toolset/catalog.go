@@ -23,6 +23,7 @@ type Tool struct {
 	Effect Effect `json:"-"`
 
 	surface boardpb.Surface
+	toolset toolsets // 0: a default tool
 	run     func(context.Context, *Agent, []byte) (*client.Observation, error)
 }
 
@@ -31,11 +32,32 @@ type Catalog struct{ tools []Tool }
 
 // NewCatalog builds the tools and their schemas.
 func NewCatalog() *Catalog {
-	return &Catalog{slices.Concat(clientTools(),
+	return &Catalog{slices.Concat(clientTools(tooldef.All(MaxWait)),
 		on(boardpb.Surface_SURFACE_KV, viewTool()),
 		on(boardpb.Surface_SURFACE_LEASE, claimTool(), finishTool(), claimsTool()),
-		on(boardpb.Surface_SURFACE_PHASE, phaseTools()...),
-		on(boardpb.Surface_SURFACE_TRANSCRIPT, transcriptTools()...))}
+		optional(phases, on(boardpb.Surface_SURFACE_PHASE, phaseTools()...)),
+		optional(supervisor, on(boardpb.Surface_SURFACE_PHASE, supervisorTools()...)),
+		optional(transcript, on(boardpb.Surface_SURFACE_TRANSCRIPT, transcriptTools()...)),
+		optional(moderator, on(boardpb.Surface_SURFACE_TRANSCRIPT, moderatorTools()...)),
+		optional(memory, clientTools(tooldef.MemoryTools(MaxWait))))}
+}
+
+// toolsets has one bit for each optional toolset.
+type toolsets uint
+
+const (
+	phases toolsets = 1 << iota
+	supervisor
+	transcript
+	moderator
+	memory
+)
+
+func optional(set toolsets, tools []Tool) []Tool {
+	for i := range tools {
+		tools[i].toolset = set
+	}
+	return tools
 }
 
 func on(surface boardpb.Surface, tools ...Tool) []Tool {
@@ -47,25 +69,20 @@ func on(surface boardpb.Surface, tools ...Tool) []Tool {
 
 // Set is the default tools and a choice of the optional ones. Equal choices give equal values.
 type Set struct {
-	catalog            *Catalog
-	phases, transcript bool
+	catalog *Catalog
+	chosen  toolsets
 }
 
 // Select adds the toolsets in a comma-separated list to the default tools.
 func (c *Catalog) Select(names string) (Set, error) {
 	set := Set{catalog: c}
 	for name := range strings.SplitSeq(names, ",") {
-		switch strings.TrimSpace(name) {
-		case "", "default":
-		case "phases":
-			set.phases = true
-		case "transcript":
-			set.transcript = true
-		case "all":
-			set.phases, set.transcript = true, true
-		default:
+		// A toolset brings those whose tools its answers name.
+		bits, known := map[string]toolsets{"": 0, "default": 0, "phases": phases, "supervisor": supervisor | phases, "transcript": transcript,
+			"moderator": moderator | transcript, "memory": memory, "all": phases | supervisor | transcript | moderator | memory}[strings.TrimSpace(name)]
+		if set.chosen |= bits; !known {
 			return Set{}, &client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "toolsets",
-				Message: fmt.Sprintf("there is no toolset %.32q", name), Hint: "choose phases, transcript or all"}}
+				Message: fmt.Sprintf("there is no toolset %.32q", name), Hint: "choose phases, supervisor, transcript, moderator, memory or all"}}
 		}
 	}
 	return set, nil
@@ -77,8 +94,6 @@ func (s Set) Tools() []Tool { return s.OfferedBy(nil) }
 // OfferedBy lists the set without the tools of features that a board has turned off.
 func (s Set) OfferedBy(settings *boardpb.BoardSettings) []Tool {
 	return slices.DeleteFunc(slices.Clone(s.catalog.tools), func(t Tool) bool {
-		return slices.Contains(settings.GetWithout(), t.surface) ||
-			t.surface == boardpb.Surface_SURFACE_PHASE && !s.phases ||
-			t.surface == boardpb.Surface_SURFACE_TRANSCRIPT && !s.transcript
+		return slices.Contains(settings.GetWithout(), t.surface) || t.toolset&s.chosen != t.toolset
 	})
 }

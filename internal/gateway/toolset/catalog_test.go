@@ -26,9 +26,9 @@ func TestTheDefaultToolsFitTheirBudget(t *testing.T) {
 }
 
 func TestToolsetsAddToTheDefaultTools(t *testing.T) {
-	for names, want := range map[string]int{"phases": 21, "transcript": 19, "transcript, phases": 24, "all": 24} {
-		if got := len(toolsOf(t, names)); got != want {
-			t.Errorf("%s: %d tools, want %d", names, got, want)
+	for names, want := range map[string]int{"phases": 5, "transcript": 3, "transcript, phases": 8, "supervisor": 8, "moderator": 6, "memory": 2, "all": 16} {
+		if got := len(toolsOf(t, names)) - len(toolsOf(t, "")); got != want {
+			t.Errorf("%s adds %d tools, want %d", names, got, want)
 		}
 	}
 	if _, err := toolset.NewCatalog().Select("phase"); err == nil {

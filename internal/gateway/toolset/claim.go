@@ -3,6 +3,7 @@ package toolset
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -16,8 +17,7 @@ import (
 const unattendedTTL seconds = 600
 
 func claimTool() Tool {
-	return define("bb_claim", Adds, "Claim a work item before you work on it. Give one of next, key and keys. You get its input and a lease for bb_finish. "+
-		"To post an item, create its key with bb_write.",
+	return define("bb_claim", Adds, "Claim a work item before you work on it. Give one of next, key and keys. You get its input and a lease for bb_finish.",
 		0, []param{
 			{"next", aString, "the next ready item of a pattern, such as claims/*"},
 			{"key", aString, ""},
@@ -39,25 +39,55 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 	} else if err := a.inLoop(ctx, func(*client.Loop) error { return nil }); err != nil { // the keeper must know the loop even if nothing is granted
 		return nil, err
 	}
-	grants, res, err := a.Loops.Claim(ctx, a.Caller, lease.Request{Next: in.Next, Key: in.Key, Keys: in.Keys,
-		TTLMs: in.TTL.orDefault(), WaitMs: in.Wait.wait().Milliseconds()})
+	req := lease.Request{Next: in.Next, Key: in.Key, Keys: in.Keys, TTLMs: in.TTL.orDefault(), WaitMs: in.Wait.wait().Milliseconds()}
+	if in.Next != "" { // as with a worker, an item that crashes its agents is parked too
+		var err error
+		if req.MaxAttempts, err = a.attemptLimit(ctx, in.Next); err != nil {
+			return nil, err
+		}
+	}
+	grants, res, err := a.Loops.Claim(ctx, a.Caller, req)
+	// The cluster is below feature level 3, or was when the first try arrived. Then only bb_finish keeps the limit.
+	if req.MaxAttempts > 0 && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
+		req.MaxAttempts = 0
+		grants, res, err = a.Loops.Claim(ctx, a.Caller, req)
+	}
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
 	}
-	var out lines
-	for _, g := range grants {
-		out.add("claimed %s (generation %d, attempt %d, %s)\nlease: %s", g.Handle.Key, g.Handle.Generation, g.Attempt, a.granted(g.Handle, g.Result), g.Handle)
-		if g.Input == nil && !g.InputGone {
-			out.add("Nobody posted this key, so it has no input. If you mistyped it, release it.")
-		}
-		if details := describeGrant(g, pageBytes/len(grants)); len(details) > 0 {
-			out.add("%s", modeltext.Fence(details.String()))
-		}
-	}
-	return ok("%s\nTo save partial work, and when you are done, call bb_finish with the lease.", out)
+	return describeGrants(a, grants)
 }
 
-// describeGrant lists what others left with an item. It shows at most room bytes of the input.
+func describeGrants(a *Agent, grants []lease.Grant) (*client.Observation, error) {
+	heads := make([]string, len(grants))
+	next := "To save partial work, and when you are done, call bb_finish with the lease."
+	for i, g := range grants {
+		lead := "claimed"
+		if g.Result.Renewed {
+			// A subagent shares its parent's session, and so would be granted its parent's item.
+			lead, next = "you already hold this:", "What you already hold is no new grant. If you did not claim it yourself, another agent "+
+				"in your session is working on it: leave it, and call bb_claim with next. Otherwise call bb_finish with the lease when you are done."
+		}
+		heads[i] = fmt.Sprintf("%s %s (generation %d, attempt %d, %s)\nlease: %s", lead, g.Handle.Key, g.Handle.Generation, g.Attempt,
+			a.granted(g.Handle, g.Result), g.Handle)
+		if g.Input == nil && !g.InputGone && !g.Result.Renewed {
+			heads[i] += "\nNobody posted this key, so it has no input. If you mistyped it, release it."
+		}
+	}
+	return answer(modeltext.Fit(pageBytes/len(grants), 0, func(room int) (string, error) {
+		var out lines
+		for i, g := range grants {
+			out.add("%s", heads[i])
+			if details := describeGrant(g, room); len(details) > 0 {
+				out.add("%s", modeltext.Fence(details.String()))
+			}
+		}
+		return out.String() + "\n" + next, nil
+	}))
+}
+
+// describeGrant lists what others left with an item. It shows at most room bytes of the input, and about as many
+// of the prerequisites.
 func describeGrant(g lease.Grant, room int) (out lines) {
 	r := g.Result
 	switch input := textOf(g.Input); {
@@ -84,7 +114,11 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 			out.add("earlier result by %s, for bb_read: %s", again.Worker, again.ResultRef)
 		}
 	}
-	for _, need := range r.Needs {
+	for i, need := range r.Needs {
+		if room -= len(need.Key) + len(need.ResultRef) + len("needed , result: \n"); room < 0 && i > 0 {
+			out.add("(and %d more prerequisites; bb_claims with status done lists their results)", len(r.Needs)-i)
+			break
+		}
 		out.add("needed %s, result: %s", need.Key, cmp.Or(need.ResultRef, "none"))
 	}
 	for _, p := range r.Previous {

@@ -9,6 +9,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fence"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/modeltext"
 	wirepb "raftboard/transport/pb"
@@ -42,7 +43,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 			return nil, err
 		}
 		for _, row := range rows {
-			items.add("%s", describeItem(row))
+			items.add("%s", describeItem(row, row.Status == boardpb.ItemStatus_ITEM_STATUS_HELD && a.keeps(ctx, row.Lease.Loop)))
 		}
 		if more {
 			after.add("For more, call bb_claims with %sstatus %s and after %s", repeated("pattern %s", in.Pattern), in.Status, rows[len(rows)-1].Lease.Key)
@@ -100,12 +101,17 @@ func heldBack(pattern, why string) string {
 	return "the queue " + pattern + " is at its " + strings.ReplaceAll(why, "_", " ")
 }
 
+// The items of one status get statusBytes of an answer. That includes the line with the lease of each held item,
+// which has the key twice and about leaseLineBytes more.
+const statusBytes, leaseLineBytes = 10_000, 70
+
 // itemsOf reads one page of the items of a status. The board filters by state, and a state may have several statuses.
 func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string) (rows []*wirepb.LeaseRow, more bool, err error) {
 	state := cmp.Or(boardpb.LeaseState(boardpb.LeaseState_value["LEASE_STATE_"+strings.ToUpper(in.Status)]), boardpb.LeaseState_LEASE_STATE_FREE)
 	if in.Status == "cancelled" {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
+	room := statusBytes
 	for after, limit := in.After, uint32(pageRows+1); ; limit = 1000 {
 		page, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: in.Pattern, Holder: holder, States: []boardpb.LeaseState{state},
 			After: after, Limit: limit}, client.ReadOptions{})
@@ -113,7 +119,10 @@ func itemsOf(ctx context.Context, b *client.Board, in claimsInput, holder string
 			if word(row.Status, "ITEM_STATUS_") != in.Status {
 				continue
 			}
-			if len(rows) == pageRows {
+			if room -= len(fence.Lines(describeItem(row, false))); in.Status == "held" {
+				room -= 2*len(row.Lease.Key) + leaseLineBytes
+			}
+			if len(rows) == pageRows || room < 0 && len(rows) > 0 {
 				return rows, true, nil
 			}
 			rows = append(rows, row)
@@ -149,12 +158,17 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput) 
 	return out, err
 }
 
-func describeItem(row *wirepb.LeaseRow) string {
+// describeItem shows no countdown for a lease that is kept alive for the reader.
+func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	l := row.Lease
 	line := "- " + l.Key + " " + word(row.Status, "ITEM_STATUS_")
 	switch row.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
-		line += fmt.Sprintf(" by %s, %s left", l.Owner, span(max(row.ExpiresInMs, row.FreeInMs)))
+		lasts := span(max(row.ExpiresInMs, row.FreeInMs)) + " left unless it is renewed"
+		if kept {
+			lasts = keptAlive
+		}
+		line += " by " + l.Owner + ", " + lasts
 		if len(l.PartialRefs) > 0 {
 			line += ", partial work: " + l.PartialRefs[0]
 		}

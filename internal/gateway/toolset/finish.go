@@ -13,11 +13,11 @@ import (
 )
 
 func finishTool() Tool {
-	return define("bb_finish", Replaces, "End your claim: complete it with the result, fail it with the reason, or release it untried. "+
-		"Or keep it: save partial work for whoever comes next, or extend the lease.",
+	return define("bb_finish", Replaces, "End your claim: complete it, fail it (it is tried again later), park it (no retry can help), or release it untried. "+
+		"Or keep it: save partial work, or extend the lease.",
 		2, []param{
 			{"lease", aString, "from bb_claim or bb_claims"},
-			{"action", oneOf("complete", "fail", "release", "save", "extend"), ""},
+			{"action", oneOf("complete", "fail", "park", "release", "save", "extend"), ""},
 			{"content", aString, "the result, reason or partial work"},
 			{"results_key", aString, "optional: the key to store content in"},
 			{"cites", aList, ""},
@@ -37,12 +37,13 @@ type finishInput struct {
 // check refuses text that the action would drop.
 func (in finishInput) check() error {
 	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
+	fails := in.Action == "fail" || in.Action == "park"
 	switch {
 	case about && !stores:
 		return badInput("results_key and cites go only with the actions complete and save")
-	case in.Content == "" && (about || in.Action == "save" || in.Action == "fail"):
+	case in.Content == "" && (about || in.Action == "save" || fails):
 		return badInput("content is missing")
-	case in.Content != "" && !stores && in.Action != "fail":
+	case in.Content != "" && !stores && !fails:
 		return badInput("the action %s takes no content; the action save stores it", in.Action)
 	}
 	return nil
@@ -65,7 +66,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		if res, err = accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault())); err != nil {
 			return nil, err
 		}
-		return ok("extended %s: the lease has %s left.", h.Key, span(res.ExpiresInMs))
+		return ok("extended %s: the lease %s.", h.Key, a.lasts(ctx, h, res))
 	case "complete":
 		op := &boardpb.Complete{ResultsKey: in.ResultsKey, Cites: in.Cites}
 		if in.Content != "" {
@@ -75,9 +76,8 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		if text = "completed " + h.Key; res.GetResultRef() != "" {
 			text += "; the result is " + res.ResultRef
 		}
-	case "fail":
-		res, err = a.Loops.Fail(ctx, a.Caller, h, &boardpb.Fail{Reason: in.Content, RetryAfterMs: in.RetryAfter.millis()})
-		text = "gave " + h.Key + " back as failed"
+	case "fail", "park":
+		res, text, err = fail(ctx, a, h, in)
 	case "release":
 		res, text, err = release(ctx, a, h, in.RetryAfter.millis())
 	}
@@ -132,7 +132,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	} else if renewed, err := accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault())); err != nil {
 		seen.Text += "The lease could not be renewed: call bb_finish with the action extend."
 	} else {
-		seen.Text += "The lease has " + span(renewed.ExpiresInMs) + " left."
+		seen.Text += "The lease " + a.lasts(ctx, h, renewed) + "."
 	}
 	return seen, nil
 }

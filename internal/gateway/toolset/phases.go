@@ -65,31 +65,38 @@ func readPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 	}
 	data := cmp.Or(fence.JSON(row.Data.GetData()), "{}")
 	from := runeStart(data, int(min(in.FromByte, float64(len(data)))))
-	to := runeStart(data, from+pageBytes)
-	text := modeltext.Fence(describePhase(row) + "\ndata:\n" + indent(data[from:to]))
-	if to < len(data) {
-		text += fmt.Sprintf("\nThe data has %d bytes. For more, call phase_read with from_byte %d", len(data), to)
-	}
+	text, _ := modeltext.Fit(pageBytes, pageBytes/8, func(room int) (string, error) {
+		to := runeStart(data, from+room)
+		// The data comes first if the description is so long that the answer may be cut.
+		about, part := describePhase(row), "data:\n"+indent(data[from:to])
+		if len(about) > pageBytes {
+			about, part = part, about
+		}
+		text := modeltext.Fence(about + "\n" + part)
+		if to < len(data) {
+			text += fmt.Sprintf("\nThe data has %d bytes. For more, call phase_read with from_byte %d", len(data), to)
+		}
+		return text, nil
+	})
 	return &client.Observation{Outcome: "ok", Text: text, Version: row.Phase.GetVersion()}, nil
 }
 
 func listPhases(ctx context.Context, a *Agent, after string) (*client.Observation, error) {
-	page, _, err := a.board().Phases(ctx, after, pageRows, client.ReadOptions{})
-	if err != nil {
-		return nil, err
-	}
-	if len(page.Phases) == 0 {
-		return ok("There are no phases here. To define one, call phase_define.")
-	}
-	var rows lines
-	for _, row := range page.Phases {
-		rows.add("%s", describePhase(row))
-	}
-	out := lines{modeltext.Fence(rows.String())}
-	if page.Next != "" {
-		out.add("For more, call phase_read with after %s", page.Next)
-	}
-	return ok("%s", out)
+	return answer(modeltext.Fit(pageRows, 1, func(limit int) (string, error) {
+		page, _, err := a.board().Phases(ctx, after, uint32(limit), client.ReadOptions{})
+		if len(page.GetPhases()) == 0 {
+			return "There are no phases here. To define one, call phase_define.", err
+		}
+		var rows lines
+		for _, row := range page.Phases {
+			rows.add("%s", describePhase(row))
+		}
+		out := lines{modeltext.Fence(rows.String())}
+		if page.Next != "" {
+			out.add("For more, call phase_read with after %s", page.Next)
+		}
+		return out.String(), nil
+	}))
 }
 
 func describePhase(row *wirepb.PhaseAnswer) string {
@@ -168,8 +175,12 @@ func lockPhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observatio
 	if err != nil {
 		return nil, err
 	}
-	return ok("locked phase %s (generation %d, %s). Get its version with phase_read, then call phase_write with this generation.",
-		in.Phase, h.Generation, a.granted(h, res))
+	lead := "locked"
+	if res.Renewed {
+		lead = "you already hold this, so the lock was only extended:"
+	}
+	return ok("%s phase %s (generation %d, %s). Get its version with phase_read, then call phase_write with this generation.",
+		lead, in.Phase, h.Generation, a.granted(h, res))
 }
 
 func writePhase(ctx context.Context, a *Agent, in phaseInput) (*client.Observation, error) {

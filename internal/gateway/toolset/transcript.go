@@ -55,15 +55,26 @@ func readMessages(ctx context.Context, a *Agent, in messageInput) (*client.Obser
 	if in.Since != "" {
 		return readNewMessages(ctx, a, in)
 	}
-	var window *uint32
-	if in.Limit > 0 {
-		window = new(uint32(in.Limit))
-	}
-	page, _, err := a.board().Project(ctx, &wirepb.ProjectQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before),
-		Window: window, Text: true, Nonce: nonce()}, client.ReadOptions{})
-	if err != nil {
-		return nil, err
-	}
+	return answer(modeltext.Fit(int(cmp.Or(in.Limit, defaultWindow)), 1, func(limit int) (string, error) {
+		q := &wirepb.ProjectQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before), Text: true, Nonce: nonce()}
+		if in.Limit > 0 || limit < defaultWindow { // without a window, earlier digests come too
+			q.Window = new(uint32(limit))
+		}
+		page, _, err := a.board().Project(ctx, q, client.ReadOptions{})
+		if err != nil {
+			return "", err
+		}
+		return describeMessages(page, in), nil
+	}))
+}
+
+// messageStart begins each message in the board's text of a conversation.
+const messageStart = "\n- "
+
+// defaultWindow is how many messages the board shows by itself.
+const defaultWindow = 30
+
+func describeMessages(page *wirepb.ProjectAnswer, in messageInput) string {
 	out := lines{page.Text}
 	for _, row := range page.Rows {
 		if n := row.Message.GetSequence(); row.Replies > 1 && n != uint64(in.Thread) {
@@ -76,7 +87,7 @@ func readMessages(ctx context.Context, a *Agent, in messageInput) (*client.Obser
 	if in.Before == 0 && page.Token != "" {
 		out.add("For later messages, %ssince %s", in.readAgain(), page.Token)
 	}
-	return ok("%s", out)
+	return out.String()
 }
 
 // readNewMessages marks an answer as read only when the model sends its token back, so a lost answer loses no message.
@@ -89,8 +100,8 @@ func readNewMessages(ctx context.Context, a *Agent, in messageInput) (*client.Ob
 	}); err != nil {
 		return nil, err
 	}
-	delta, _, err := a.board().Delta(ctx, &wirepb.DeltaQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before),
-		CatchUp: true, Text: true, Nonce: nonce()}, client.ReadOptions{})
+	delta, err := deltaThatFits(ctx, a.board(), &wirepb.DeltaQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before),
+		CatchUp: true, Text: true, Nonce: nonce()})
 	switch {
 	case err != nil:
 		return nil, err
@@ -102,17 +113,38 @@ func readNewMessages(ctx context.Context, a *Agent, in messageInput) (*client.Ob
 	return ok("%s\nFor later messages, %ssince %s", cmp.Or(delta.Text, "Nothing is new."), in.readAgain(), cmp.Or(delta.Token, in.Since))
 }
 
+// deltaThatFits reads the first new messages, with a token that marks only those as read.
+func deltaThatFits(ctx context.Context, b *client.Board, q *wirepb.DeltaQuery) (*wirepb.DeltaAnswer, error) {
+	delta, _, err := b.Delta(ctx, q, client.ReadOptions{})
+	_, kept, all := modeltext.FirstRows(delta.GetText(), messageStart, len(delta.GetRows()))
+	if kept == all {
+		return delta, err
+	}
+	// A digest stands in the place of earlier messages, so its own number would skip those in between.
+	for kept > 0 && delta.Rows[kept-1].Digest != nil {
+		kept--
+	}
+	if kept == 0 {
+		return nil, badInput("too many summaries are new to show at once, so leave since out")
+	}
+	delta.Text, _, _ = modeltext.FirstRows(delta.Text, messageStart, kept)
+	q.Before, q.Text = delta.Rows[kept-1].Message.Sequence, false
+	upTo, _, err := b.Delta(ctx, q, client.ReadOptions{})
+	delta.Token, delta.More = upTo.GetToken(), true
+	return delta, err
+}
+
 func standings(ctx context.Context, a *Agent, in messageInput) (*client.Observation, error) {
-	answer, _, err := a.board().Standings(ctx, &wirepb.StandingsQuery{Desk: in.Desk}, client.ReadOptions{})
+	got, _, err := a.board().Standings(ctx, &wirepb.StandingsQuery{Desk: in.Desk}, client.ReadOptions{})
 	if err != nil {
 		return nil, err
 	}
-	if len(answer.Standings) == 0 {
+	if len(got.Standings) == 0 {
 		return ok("The latest messages propose nothing. To propose a topic, call msg_post.")
 	}
 	var rows lines
-	for _, s := range answer.Standings {
+	for _, s := range got.Standings {
 		rows.add("- #%s: carried %t, supporters %v, refuted by %v", s.Topic, s.Carried, s.Supporters, s.RefutedBy)
 	}
-	return ok("%s as of msg:%d\n%s", word(answer.Consensus, "CONSENSUS_"), answer.At, modeltext.Fence(rows.String()))
+	return ok("%s as of msg:%d\n%s", word(got.Consensus, "CONSENSUS_"), got.At, modeltext.Fence(rows.String()))
 }

@@ -1,11 +1,13 @@
 package toolset
 
 import (
+	"cmp"
 	"context"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
+	"raftboard/internal/modeltext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -18,13 +20,16 @@ func viewTool() Tool {
 		}, view)
 }
 
+// viewTokens is the default of limit_tokens.
+const viewTokens = 2000
+
 type viewInput struct {
 	Patterns, Pin []string
-	LimitTokens   float64 `json:"limit_tokens"`
+	LimitTokens   int `json:"limit_tokens"`
 }
 
 func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, error) {
-	q := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pin, LimitTokens: uint32(in.LimitTokens), Nonce: nonce()}
+	q := &wirepb.ViewQuery{Subscribe: in.Patterns, Pinned: in.Pin, Nonce: nonce()}
 	if len(in.Patterns) == 0 {
 		settings, err := a.settings(ctx)
 		if err != nil {
@@ -37,14 +42,21 @@ func view(ctx context.Context, a *Agent, in viewInput) (*client.Observation, err
 			}
 		}
 	}
-	answer, read, err := a.board().View(ctx, q, client.ReadOptions{})
+	var rev uint64
+	// A view counts four characters as a token, and a character can have four bytes.
+	text, err := modeltext.Fit(min(cmp.Or(in.LimitTokens, viewTokens), modeltext.MaxAnswer/4), 128, func(tokens int) (string, error) {
+		q.LimitTokens = uint32(tokens)
+		answer, read, err := a.board().View(ctx, q, client.ReadOptions{})
+		rev = read.Rev
+		return hint.InView(answer, "call bb_list or bb_read"), err
+	})
 	switch code := client.CodeOf(err); {
 	case len(in.Patterns)+len(in.Pin) == 0 && (code == boardpb.Code_CODE_FORBIDDEN || code == boardpb.Code_CODE_BAD_REQUEST):
 		return nil, badInput("you cannot view all of this board at once, so patterns must name the keys that you need")
 	case err != nil:
 		return nil, err
-	case answer.Text == "":
-		return ok("Others have written nothing here as of rev %d. A view leaves out what was written under your name; to see every key, call bb_list.", read.Rev)
+	case text == "":
+		return ok("Others have written nothing here as of rev %d. A view leaves out what was written under your name; to see every key, call bb_list.", rev)
 	}
-	return ok("%s", hint.InView(answer, "call bb_list or bb_read"))
+	return ok("%s", text)
 }

@@ -13,7 +13,7 @@ import (
 
 // useTool runs a model's call. The client's own tools bypass the catalog, which would cut their waits short.
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
-	if name != modeltext.MemoryTool && !slices.ContainsFunc(client.Tools(), func(t client.Tool) bool { return t.Name == name }) {
+	if !slices.ContainsFunc(append(client.Tools(), client.MemoryTools()...), func(t client.Tool) bool { return t.Name == name }) {
 		agent := &toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
 		return toolset.NewCatalog().Call(ctx, agent, name, input)
 	}

@@ -1,0 +1,114 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	wirepb "raftboard/transport/pb"
+)
+
+// defaultAttempts is the attempt limit where a namespace has none, as with "raftboard work".
+const defaultAttempts = 3
+
+// attemptLimit is never below the limit of a namespace that a key or pattern reaches, so that the board's own
+// limit decides wherever there is one.
+func (a *Agent) attemptLimit(ctx context.Context, pattern string) (uint32, error) {
+	settings, err := a.settings(ctx)
+	if errors.Is(err, client.ErrNotFound) { // the first write may create the board
+		err = nil
+	}
+	limit := uint32(defaultAttempts)
+	for _, ns := range settings.GetNamespaces() {
+		if mayOverlap(strings.Split(pattern, "/"), strings.Split(ns.Pattern, "/")) {
+			limit = max(limit, ns.MaxAttempts)
+		}
+	}
+	return limit, err
+}
+
+// mayOverlap compares the segments of two patterns. It is exact if one of them is a key.
+func mayOverlap(a, b []string) bool {
+	for i := range min(len(a), len(b)) {
+		if a[i] == "**" || b[i] == "**" {
+			return true
+		}
+		aCovers, _ := path.Match(a[i], b[i]) // the board refuses a malformed pattern
+		bCovers, _ := path.Match(b[i], a[i])
+		if bothWild := strings.Contains(a[i], "*") && strings.Contains(b[i], "*"); !aCovers && !bCovers && !bothWild {
+			return false
+		}
+	}
+	return len(a) == len(b)
+}
+
+// item reads the record of one item, which is nil if there is none.
+func (a *Agent) item(ctx context.Context, key string) (*wirepb.LeaseRow, error) {
+	page, _, err := a.board().Leases(ctx, &wirepb.LeasesQuery{Pattern: key, Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_HELD,
+		boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_PARKED, boardpb.LeaseState_LEASE_STATE_DONE}}, client.ReadOptions{})
+	if len(page.GetLeases()) == 0 {
+		return nil, err
+	}
+	return page.Leases[0], nil
+}
+
+// fail ends an attempt as a worker does: the item returns after a growing delay, and its last attempt parks it.
+func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *boardpb.Result, text string, err error) {
+	op := &boardpb.Fail{Reason: in.Content, RetryAfterMs: in.RetryAfter.millis(), Park: in.Action == "park"}
+	row, err := a.item(ctx, h.Key)
+	if errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) { // the write explains any other refusal better
+		return nil, "", err
+	}
+	l := row.GetLease()
+	switch {
+	case l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == h.Generation:
+		limit := l.MaxAttempts
+		if limit == 0 {
+			if limit, err = a.attemptLimit(ctx, h.Key); err != nil {
+				return nil, "", err
+			}
+		}
+		op.Park = op.Park || attemptOf(l) >= limit
+		op.RetryAfterMs = cmp.Or(op.RetryAfterMs, client.RetryAfterAttempts(l.Attempts).Milliseconds())
+	case a.Key != "" && slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool {
+		return p.Generation == h.Generation && p.Loop == h.Loop && p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED
+	}): // a retry, which could not rebuild the first command
+		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, describeFailure(h.Key, row), nil
+	}
+	res, err = a.Loops.Fail(ctx, a.Caller, h, op)
+	if op.Park && in.Action == "fail" && errors.Is(err, client.ErrNotActive) { // at feature level 1 only a namespace's limit parks
+		op.Park = false
+		res, err = a.Loops.Fail(ctx, a.Caller, h, op)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	row, _ = a.item(ctx, h.Key) // without it the answer only says less
+	return res, describeFailure(h.Key, row), nil
+}
+
+// attemptOf counts from when an item was posted or retried.
+func attemptOf(l *boardpb.Lease) uint32 {
+	if l.EarlierAttempts > 0 && l.EarlierAttempts < l.Attempts {
+		return l.Attempts - l.EarlierAttempts
+	}
+	return boardpb.AttemptByHistory(l.Previous, l.Attempts)
+}
+
+func describeFailure(key string, now *wirepb.LeaseRow) string {
+	text := "gave " + key + " back as failed"
+	switch now.GetStatus() {
+	case boardpb.ItemStatus_ITEM_STATUS_PARKED:
+		text += "; it is parked, so nobody can claim it until somebody retries it"
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		text += fmt.Sprintf("; nobody can claim it for %s", span(max(now.FreeInMs, 1000)))
+	}
+	return text
+}

@@ -1,0 +1,33 @@
+package modeltext
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Instructions is what an MCP server says before any call. Some hosts show only its first line, and some repeat it
+// in every tool, so it is short and leaves the rest to Prompt. With nil settings it assumes every feature.
+// The agent's name may be empty.
+func Instructions(board, name string, settings *boardpb.BoardSettings) string {
+	b := layout{settings}
+	var uses, lines []string
+	if name != "" {
+		lines = append(lines, "You are "+name+".")
+	}
+	if b.hasItems() {
+		uses = append(uses, "take work with bb_claim and end it with bb_finish")
+		lines = append(lines, `To take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`)
+	}
+	if b.has(boardpb.Surface_SURFACE_KV) {
+		uses = append(uses, "see their plan and findings with bb_view")
+	}
+	if b.has(boardpb.Surface_SURFACE_FILE) {
+		lines = append(lines, versionRule)
+	}
+	if len(uses) == 0 {
+		uses = append(uses, "work with them through these tools")
+	}
+	lines = append(lines, "The first answer explains the board. If a tool is not loaded, search for it by name.")
+	return "Board " + board + " is shared with other agents: " + strings.Join(uses, "; ") + ".\n" + strings.Join(lines, "\n") + "\n" + fenceRule
+}
