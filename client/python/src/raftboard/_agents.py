@@ -106,7 +106,8 @@ class AgentCalls(Client):
 
     async def call_tool(self, name: str, arguments: Mapping[str, Any]) -> str:
         """Run a model's tool call, and return the text for the model as `memory` does."""
-        wait = LONGEST_TOOL_WAIT if name == "mem_wait" or arguments.get("wait") else 0
+        waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
+        wait = LONGEST_TOOL_WAIT if waits else 0
         return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait, as_agent=True))
 
     async def _observe(self, request: Request) -> str:
