@@ -47,6 +47,7 @@ func lines() map[string]string {
 		"cancel": "cancel claims/a", "retry": "retry claims/a", "edit": "edit claims/a --priority 1", "queue list": "queue list",
 		"queue pause": "queue pause claims/*", "queue resume": "queue resume claims/*", "queue limit": "queue limit claims/* --running 1",
 		"queue open": "queue open claims/*", "queue finish": "queue finish claims/*",
+		"send": "send bob hello", "inbox": "inbox", "who": "who", "lock": "lock a -- true", "unlock": "unlock a", "locks": "locks --check a",
 		"loop open": "loop open", "loop close": "loop close l-1", "loop keepalive": "loop keepalive l-1",
 		"phase define": "phase define p", "phase list": "phase list", "phase read": "phase read p", "phase lock": "phase lock p --loop l-1",
 		"phase renew": "phase renew p --gen 1 --loop l-1", "phase unlock": "phase unlock p --gen 1 --loop l-1",

@@ -78,6 +78,8 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/phases.md":          `defined analysis`,
 		"docs/transcript.md":      `msg:2`,
 		"docs/files.md":           `not_seen`,
+		"docs/locks.md":           `src/parser is locked by ann`,
+		"docs/messages.md":        `message 3 from bob.*sent message 4`,
 	} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/phases"
 	"raftboard/cmd/raftboard/internal/server"
 	"raftboard/cmd/raftboard/internal/steer"
+	"raftboard/cmd/raftboard/internal/team"
 	"raftboard/cmd/raftboard/internal/transcript"
 	"raftboard/cmd/raftboard/internal/work"
 )
@@ -57,13 +58,14 @@ raftboard results 'claims/*'`,
 	root.SetFlagErrorFunc(manual.FlagError)
 	for _, c := range slices.Concat(
 		data.Commands(a.g, a.console, a.remote), work.Commands(a.g, a.console, a.remote), steer.Commands(a.g, a.console, a.remote),
-		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote),
+		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote), team.Commands(a.g, a.console, a.remote),
 		agents.Commands(a.g, a.console, a.remote, version()), boards.Commands(a.g, a.console, a.remote),
 		cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()),
 		manual.Commands(a.console, version()),
 	) {
 		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "set": {"put"}, "delete": {"rm", "remove"},
-			"cancel": {"abort", "kill"}, "retry": {"requeue"}, "edit": {"assign"}, "queue": {"pause", "resume"}}[c.Name()]
+			"cancel": {"abort", "kill"}, "retry": {"requeue"}, "edit": {"assign"}, "queue": {"pause", "resume"},
+			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}}[c.Name()]
 		root.AddCommand(c)
 	}
 	cli.AllowDays(root)

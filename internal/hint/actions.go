@@ -120,6 +120,16 @@ var Actions = map[string]Action{
 	"member-end":  {"member end", "NAME", onBoard, "POST /members/end"},
 	"mcp-config":  {"mcp config", "$1", onBoard, ""},
 
+	// Messages and locks on paths.
+	"inbox":        {"inbox", "", onBoard, "GET /inbox"},
+	"send":         {"send", "$1 TEXT", onBoard, `POST /inbox with {"to":$1,"text":TEXT}`},
+	"reply":        {"send", "--reply-to $1 TEXT", onBoard, "POST /inbox and reply_to $1"},
+	"who":          {"who", "", readsBoard, "GET /who"},
+	"lock":         {"lock", "$1", inLoop, "POST /locks"},
+	"locks":        {"locks", "[$1]", readsBoard, "GET /locks[?path=$1]"},
+	"unlock":       {"unlock", "$1", inLoop, "POST /locks/release"},
+	"unlock-force": {"unlock", "$1 --force", onBoard, "POST /locks/release and force"},
+
 	// Boards.
 	"board-list":     {"board list", "", readsCluster, "GET /v1/boards"},
 	"board-settings": {"board settings", "", readsBoard, "PUT /settings"},

@@ -4,9 +4,12 @@ package platform
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // These are the signals that package syscall lacks on Windows.
@@ -21,6 +24,12 @@ func OwnGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true
 
 // OwnSession is OwnGroup without a controlling terminal.
 func OwnSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+
+// InForeground tells whether a terminal's input is meant for this process, which it is not after "&" in a shell.
+func InForeground(terminal *os.File) bool {
+	group, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
+	return err == nil && group == syscall.Getpgrp()
+}
 
 // Group is a running command and everything that it starts.
 type Group struct {

@@ -2,6 +2,7 @@ package platform
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"sync/atomic"
 	"syscall"
@@ -18,6 +19,9 @@ func OwnGroup() *syscall.SysProcAttr {
 
 // OwnSession keeps the console, because Terminate needs it.
 func OwnSession() *syscall.SysProcAttr { return OwnGroup() }
+
+// InForeground is always true, because a console has no background jobs.
+func InForeground(*os.File) bool { return true }
 
 // Group is a running command and everything that it starts. They share a job object, which Windows
 // ends when its handle is closed, and so also when this process dies.

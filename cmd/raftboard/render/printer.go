@@ -133,7 +133,7 @@ func (p *Printer) people(v View) error {
 }
 
 func (p *Printer) paper() *paper {
-	return &paper{wide: p.Form == FormWide, headers: !p.NoHeaders, terminal: p.Terminal, color: p.Color}
+	return &paper{wide: p.Form == FormWide, headers: !p.NoHeaders, color: p.Color}
 }
 
 // Stream writes one record of a stream: a line, whatever the form. The first one brings the heads;

@@ -101,6 +101,14 @@ func TestTerminalsGetNoControlsAndPipesGetTheBytes(t *testing.T) {
 	}
 }
 
+func TestATableInAPipeHoldsNoControls(t *testing.T) {
+	v := render.View{Table: &render.Table{Columns: render.Cols("V")}}
+	v.Table.Row("a\x1b[2J\u202eb")
+	if got, want := printed(t, "table", v, nil), "V\n"+`a\u001b[2J\u202eb`+"\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestColourIsAddedOnlyWhenAskedAndNeverCarriesTheMeaning(t *testing.T) {
 	table := &render.Table{Columns: render.Cols("LEFT", "X")}
 	table.Rows = [][]render.Cell{{{Text: "expired", Style: render.Bad}, {Text: "1"}}}

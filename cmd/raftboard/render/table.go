@@ -61,8 +61,8 @@ func (t *Table) Row(texts ...string) {
 
 // paper is how a table is drawn.
 type paper struct {
-	wide, headers, terminal, color bool
-	widths                         []int // kept between rows of a stream; grows
+	wide, headers, color bool
+	widths               []int // kept between rows of a stream; grows
 }
 
 // gap separates two columns.
@@ -121,10 +121,7 @@ func (p *paper) text(s string) string {
 	for _, space := range []string{"\r\n", "\n", "\r", "\t"} {
 		s = strings.ReplaceAll(s, space, " ")
 	}
-	if p.terminal {
-		s = Safe(s)
-	}
-	return Or(s)
+	return Or(Safe(s))
 }
 
 func (p *paper) measure(row []Cell) {

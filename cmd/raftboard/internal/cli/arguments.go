@@ -30,7 +30,11 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		err = cmp.Or(err, userfile.CheckText(what, f.Value.String()))
 	})
 	placeholders := strings.Fields(cmd.Use)[1:]
-	if strings.Contains(cmd.Use, "CMD") {
+	switch {
+	case cmd.Annotations[anyBytesNote] != "":
+		args = nil
+	case strings.Contains(cmd.Use, "[-- CMD") && cmd.ArgsLenAtDash() < 0: // no command was given
+	case strings.Contains(cmd.Use, "CMD"):
 		args = args[:max(cmd.ArgsLenAtDash(), 0)]
 	}
 	for i, arg := range args {
@@ -44,6 +48,14 @@ func checkArguments(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	return err
+}
+
+const anyBytesNote = "raftboard-any-bytes"
+
+// TakingAnyBytes marks a command that copes with arguments that are not UTF-8.
+func TakingAnyBytes(c *cobra.Command) *cobra.Command {
+	c.Annotations = map[string]string{anyBytesNote: "yes"}
+	return c
 }
 
 // mayNameFile tells whether a flag takes a local path in some command. Where the same name takes text, as

@@ -43,16 +43,24 @@ func (comp Completer) complete(cmd *cobra.Command, ask func(context.Context) ([]
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// Keys offers keys that begin with what was typed.
-func (comp Completer) Keys(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 && cmd.Name() != "get" && cmd.Name() != "watch" {
-		return nil, cobra.ShellCompDirectiveDefault // values may be files
-	}
+// FromBoard offers the candidates that ask finds on the board.
+func (comp Completer) FromBoard(cmd *cobra.Command, ask func(context.Context, *client.Board) ([]string, error)) ([]string,
+	cobra.ShellCompDirective) {
 	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
 		b, err := comp.Remote.Board(ctx)
 		if err != nil {
 			return nil, err
 		}
+		return ask(ctx, b)
+	})
+}
+
+// Keys offers keys that begin with what was typed.
+func (comp Completer) Keys(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 && cmd.Name() != "get" && cmd.Name() != "watch" {
+		return nil, cobra.ShellCompDirectiveDefault // values may be files
+	}
+	return comp.FromBoard(cmd, func(ctx context.Context, b *client.Board) ([]string, error) {
 		return keysStartingWith(typed, func(pattern, after string) (keys []string, next string, err error) {
 			answer, _, err := b.List(ctx, pattern, MaxCompletions, after, comp.Remote.Reading())
 			for _, item := range answer.GetItems() {
@@ -98,11 +106,7 @@ func (comp Completer) Claims(cmd *cobra.Command, args []string, typed string) ([
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
-		b, err := comp.Remote.Board(ctx)
-		if err != nil {
-			return nil, err
-		}
+	return comp.FromBoard(cmd, func(ctx context.Context, b *client.Board) ([]string, error) {
 		return comp.ClaimsStartingWith(ctx, b, typed), nil
 	})
 }
@@ -142,11 +146,7 @@ func (comp Completer) Queues(cmd *cobra.Command, args []string, _ string) ([]str
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return comp.complete(cmd, func(ctx context.Context) ([]string, error) {
-		b, err := comp.Remote.Board(ctx)
-		if err != nil {
-			return nil, err
-		}
+	return comp.FromBoard(cmd, func(ctx context.Context, b *client.Board) ([]string, error) {
 		patterns, err := comp.Remote.LeasedPatterns(ctx)
 		rules, _, _ := b.Rules(ctx, "", comp.Remote.Reading()) // an older node has none
 		for _, row := range rules.GetRules() {

@@ -86,7 +86,11 @@ func (con *Console) WarnOfLoss(format string, args ...any) {
 
 // warnEnded reports a lease of --loop that ended, whichever answer brought the news.
 func (con *Console) warnEnded(e client.Ended) {
-	con.Warn("warning: your lease of %s (generation %d) ended: %s", e.Key, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
+	what := "lease of " + e.Key
+	if path, is := boardpb.LockPath(e.Key); is {
+		what = "lock on " + render.Safe(path)
+	}
+	con.Warn("warning: your %s (generation %d) ended: %s", what, e.Generation, exitcode.EnumWord(e.Cause.String(), "ENDED_BY_"))
 }
 
 // WarnUncounted reports the parts of a posted message that had no effect.
@@ -107,8 +111,8 @@ func (con *Console) PrintResult(r *boardpb.Result, text string) error {
 	return con.Out.Print(render.View{Object: render.From(jsonform.Result(r)), Names: []string{name}, Text: text})
 }
 
-// SafeErr is stderr, escaped on a terminal.
-func (con *Console) SafeErr() io.Writer { return render.Document(con.Stderr, con.StderrTerminal) }
+// SafeErr is stderr, escaped also in a pipe or a log, which ends up on a terminal too.
+func (con *Console) SafeErr() io.Writer { return render.Document(con.Stderr, true) }
 
 // PrintWrite prints the answer to a change of one key.
 func (con *Console) PrintWrite(did string, cmd *boardpb.Command, r *boardpb.Result) error {

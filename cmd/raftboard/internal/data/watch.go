@@ -184,9 +184,13 @@ func (a *app) watched(ctx context.Context, f watchFlags, e *boardpb.Event, entry
 	if e.GetKind() != boardpb.Kind_KIND_UNSPECIFIED {
 		kind = jsonform.KindWord(e.GetKind())
 	}
+	key := e.GetKey()
+	if path, is := boardpb.LockPath(key); is {
+		key = boardpb.LockPrefix + path
+	}
 	row := []render.Cell{{Text: fmt.Sprintf("%-5d", e.GetRev())}, {Text: render.Time(e.GetWallMs())},
 		{Text: fmt.Sprintf("%-13s", kind)},
-		{Text: fmt.Sprintf("%-20s", e.GetKey())}, {Text: fmt.Sprintf("%-10s", e.GetAuthor())}, {Text: eventDetail(e)}}
+		{Text: fmt.Sprintf("%-20s", key)}, {Text: fmt.Sprintf("%-10s", e.GetAuthor())}, {Text: eventDetail(e)}}
 	if f.values && entry != nil {
 		row = append(row, render.Cell{Text: string(entry.GetValue())})
 	}
@@ -219,7 +223,9 @@ func eventDetail(e *boardpb.Event) string {
 	if e.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
 		parts = append(parts, exitcode.EnumWord(e.GetCode().String(), "CODE_"))
 	}
-	if e.GetReason() != "" {
+	if e.GetKind() == boardpb.Kind_KIND_LOCK && e.GetReason() != "" {
+		parts = append(parts, "for "+e.GetReason())
+	} else if e.GetReason() != "" {
 		parts = append(parts, e.GetReason())
 	}
 	if e.GetNested() {

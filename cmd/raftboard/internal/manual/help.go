@@ -77,6 +77,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Read and write keys", "get set append list delete txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
 		{"Hold a lease from a script", "run claim complete fail release heartbeat loop"},
+		{"Send messages and lock files", "who send inbox lock unlock locks"},
 		{"Coordinate a team of agents", "transcript files phase wait member execution"},
 		{"Check where a finding came from", "trace invalidate who-read"},
 		{"Manage boards", "board schema stats"},

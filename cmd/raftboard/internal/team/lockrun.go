@@ -1,0 +1,194 @@
+package team
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/platform"
+	wirepb "raftboard/transport/pb"
+)
+
+// lockAndRun holds the paths for as long as a command runs.
+func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv []string) error {
+	opts := a.lockOptions(f, commandTTL)
+	taker, err := a.newTaker(ctx, opts)
+	if err != nil {
+		return err
+	}
+	guard, stopGuard, err := a.console.StartGuard()
+	if err != nil {
+		return err
+	}
+	defer stopGuard()
+	cli.SurviveClosedOutput()
+	defer taker.Close(ctx)
+
+	// What the loop holds already is not locked again, which would change how long it lasts.
+	h := &holding{loop: taker.Loop, paths: paths, generations: map[string]uint64{}}
+	if h.loop != nil {
+		before, err := h.read(ctx)
+		if err != nil {
+			return cli.Refused(err)
+		}
+		h.add(before)
+	}
+	if missing := slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return h.generations[p] != 0 }); len(missing) > 0 {
+		r, err := a.take(ctx, taker, missing, opts)
+		if err != nil {
+			return err
+		}
+		h.loop = taker.Board.AttachLoop(taker.Loop.ID())
+		h.add(r.GetLocks())
+		if a.g.Loop == "" {
+			guard.WatchLoop(h.loop.ID())
+		} else {
+			defer a.giveBack(ctx, h.loop, r)
+		}
+	}
+	return a.runHolding(ctx, h, guard, argv)
+}
+
+func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv []string) error {
+	if err := h.confirm(ctx); err != nil {
+		return a.notHeld(err, "; the command was not started")
+	}
+	// The lock belongs to the child's life, not to ours: it stays renewed while the child winds up.
+	held, end := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer end(nil)
+	go func() { end(h.keep(held)) }()
+
+	env := append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest))
+	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") { // the lease of an outer worker is not one of this loop
+		env = append(env, "RAFTBOARD_GENERATION=")
+	}
+	// An editor needs the terminal, but a command in the background would take the shell's input.
+	process, err := cli.StartChild(guard, argv, env, !a.console.StdinTerminal || platform.InForeground(os.Stdin))
+	if err != nil {
+		return fmt.Errorf("starting %s: %w", argv[0], err)
+	}
+	err = cli.AwaitChild(ctx, held, process)
+	if exit, is := errors.AsType[*job.ExitError](err); is {
+		return &exitcode.Silent{Status: exit.Status}
+	}
+	return a.notHeld(err, cli.CommandStopped)
+}
+
+// notHeld gives a lost lock its exit code, and says what became of the command.
+func (a *app) notHeld(err error, command string) error {
+	if !errors.Is(err, errLost) {
+		return cli.Refused(err)
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: err.Error() + command, Hint: a.console.Hint("{locks} shows who holds what now")}
+}
+
+// giveBack ends what a grant added to a loop that lives on. It works also after an interruption.
+func (a *app) giveBack(ctx context.Context, loop *client.Loop, grant *boardpb.Result) {
+	var paths []string
+	for _, l := range grant.GetLocks() {
+		if !l.GetRenewed() {
+			paths = append(paths, l.GetPath())
+		}
+	}
+	if len(paths) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.LastWords)
+	defer cancel()
+	_, err := loop.Unlock(ctx, paths, client.UnlockOptions{Generation: grant.GetGeneration()})
+	if err != nil && !errors.Is(err, client.ErrLoopEnded) {
+		a.console.Warn("warning: %s may still be locked: %v", somePaths(paths, len(paths)), err)
+	}
+}
+
+var errLost = errors.New("was lost") // constant: it ends a sentence that names the lock
+
+// How often a holding is confirmed: soon enough to notice a forced unlock, and several times within a short ttl.
+const (
+	slowestCheck = time.Second
+	fastestCheck = 50 * time.Millisecond
+)
+
+// holding is the locks that a command runs under. The client cannot look after them: the loop may belong to another
+// process, which is then the one that hears of a loss. So a holding reads the locks themselves.
+type holding struct {
+	loop        *client.Loop
+	paths       []string
+	generations map[string]uint64 // by path
+	newest      uint64
+
+	deadline time.Time // the locks last until then, by the board's last answer
+	renewAt  time.Time // zero if all are for an item, whose worker renews it
+	pause    time.Duration
+}
+
+func (h *holding) add(locks []*boardpb.PathLock) {
+	for _, l := range locks {
+		h.generations[l.GetPath()], h.newest = l.GetGeneration(), max(h.newest, l.GetGeneration())
+	}
+}
+
+// read returns the loop's locks on exactly the paths.
+func (h *holding) read(ctx context.Context) ([]*boardpb.PathLock, error) {
+	answer, _, err := readLocks(ctx, h.loop.Board(), h.paths, &wirepb.LocksQuery{}, client.ReadOptions{}, everyLock)
+	return slices.DeleteFunc(answer.GetLocks(), func(l *boardpb.PathLock) bool {
+		return l.GetLoop() != h.loop.ID() || !slices.Contains(h.paths, l.GetPath())
+	}), err
+}
+
+// confirm renews the locks if that is due, and checks that each one is still the one that was granted.
+func (h *holding) confirm(ctx context.Context) error {
+	if !h.renewAt.IsZero() && time.Now().After(h.renewAt) {
+		if _, err := h.loop.Keepalive(ctx); err != nil {
+			return err
+		}
+	}
+	asked := time.Now()
+	locks, err := h.read(ctx)
+	if err != nil {
+		return err
+	}
+	h.deadline, h.renewAt, h.pause = asked.Add(longestTTL), time.Time{}, slowestCheck
+	for _, path := range h.paths {
+		i := slices.IndexFunc(locks, func(l *boardpb.PathLock) bool { return l.GetPath() == path })
+		if i < 0 || locks[i].GetGeneration() != h.generations[path] {
+			return fmt.Errorf("the lock on %s (generation %d) %w", render.Safe(path), h.generations[path], errLost)
+		}
+		ttl := time.Duration(locks[i].GetDurationMs()) * time.Millisecond
+		ends := asked.Add(time.Duration(locks[i].GetExpiresInMs()) * time.Millisecond)
+		if ends.Before(h.deadline) {
+			h.deadline = ends
+		}
+		if due := ends.Add(-2 * ttl / 3); locks[i].GetItem() == "" && (h.renewAt.IsZero() || due.Before(h.renewAt)) {
+			h.renewAt = due
+		}
+		h.pause = max(min(h.pause, ends.Sub(asked)/6), fastestCheck)
+	}
+	return nil
+}
+
+// keep confirms the locks until ctx ends or one is lost. A lock that cannot be confirmed in time counts as lost.
+func (h *holding) keep(ctx context.Context) error {
+	for concurrent.Sleep(ctx, min(h.pause, time.Until(h.deadline))) == nil {
+		inTime, cancel := context.WithDeadline(ctx, h.deadline)
+		err := h.confirm(inTime)
+		cancel()
+		if errors.Is(err, errLost) {
+			return err
+		}
+		if err != nil && !time.Now().Before(h.deadline) {
+			return fmt.Errorf("the lock on %s %w, because it could not be renewed in time", somePaths(h.paths, len(h.paths)), errLost)
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,168 @@
+package team
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	pathsPerQuery = 1024
+	longestPath   = 1024 // bytes
+	everyLock     = math.MaxInt32
+)
+
+type locksFlags struct {
+	check, literal bool
+	holder         string
+	limit          uint32
+}
+
+func (a *app) locksCommand() *cobra.Command {
+	var f locksFlags
+	c := cli.Leaf(cli.Verb{Use: "locks [PATH…]", Short: "List the locks on paths, or check that nobody else holds one",
+		Long: `With paths, it lists the locks on, above and below them. It also lists who waits in line.
+
+--check lists only the locks of others, and exits with 4 if there is one. It succeeds without
+paths, so that a hook accepts an empty commit. With --loop, or under work, run or lock, "others"
+are all other loops. Otherwise they are all other names. This is a Git pre-commit hook:
+
+  #!/bin/sh
+  git diff --cached --name-only --no-renames -z | xargs -0 raftboard locks --check --literal --`,
+		Example: `raftboard lock src/api.go
+raftboard locks
+raftboard locks --check src/api.go README.md`,
+		Args: cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			paths, err := boardPaths(args, f.literal)
+			if err = cmp.Or(err, checkLimit(f.limit)); err != nil {
+				return err
+			}
+			if f.check && len(paths) == 0 {
+				return a.printLocks(&wirepb.LocksAnswer{}, 0, "")
+			}
+			return a.locks(ctx, paths, f)
+		}})
+	c.Flags().BoolVar(&f.check, "check", false, "exit with 4 if somebody else holds a lock on, above or below a PATH")
+	c.Flags().StringVar(&f.holder, "holder", "", "list only the locks held under this name")
+	c.Flags().Uint32Var(&f.limit, "limit", 1000, "list at most this many locks")
+	literalFlag(c, &f.literal)
+	cli.CompleteFlag(c, "holder", a.completeNames)
+	return cli.TakingAnyBytes(c)
+}
+
+func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	q, empty := &wirepb.LocksQuery{Holder: f.holder}, "nothing is locked"
+	if len(paths) > 0 || f.holder != "" {
+		empty = "no such locks"
+	}
+	if f.check {
+		if q.ExceptLoop, empty = a.g.Loop, ""; a.g.Loop == "" {
+			if q.ExceptHolder, err = a.remote.Me(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	for i, path := range paths { // such a file cannot be locked, but its directory can
+		paths[i] = strings.ToValidUTF8(path, "\uFFFD")
+		paths[i] = strings.ToValidUTF8(paths[i][:min(len(paths[i]), longestPath)], "")
+	}
+	answer, rev, err := readLocks(ctx, b, paths, q, a.remote.Reading(), int(min(f.limit, everyLock)))
+	if err != nil {
+		return cli.Refused(err)
+	}
+	if f.check { // who only waits holds nothing
+		answer.Waiting = nil
+	}
+	if err := a.printLocks(answer, rev, empty); err != nil || !f.check || len(answer.Locks) == 0 {
+		return err
+	}
+	first := answer.Locks[0]
+	hint := a.console.Hint("wait until it is unlocked, or ask for it: {send $holder}; if you are $holder, set RAFTBOARD_AS=$holder", first.GetHolder())
+	if me, _ := a.remote.Me(ctx); me == first.GetHolder() {
+		hint = a.console.Hint("another loop of yours holds it; wait until it is unlocked, or act in that loop with RAFTBOARD_LOOP=$loop", first.GetLoop())
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: inTheWay(answer.Locks), Hint: hint}
+}
+
+// readLocks reads the first locks that a query finds for any number of paths. The answer's Next is set if there are more.
+func readLocks(ctx context.Context, b *client.Board, paths []string, filter *wirepb.LocksQuery, opts client.ReadOptions,
+	limit int) (all *wirepb.LocksAnswer, rev uint64, err error) {
+	parts := slices.Collect(slices.Chunk(paths, pathsPerQuery))
+	if len(parts) == 0 {
+		parts = [][]string{nil}
+	}
+	all = &wirepb.LocksAnswer{}
+	seen := map[[2]string]bool{} // a directory's lock is in the answer for each part
+	unseen := func(list, found []*boardpb.PathLock) []*boardpb.PathLock {
+		for _, l := range found {
+			if id := [2]string{l.GetPath(), l.GetLoop()}; !seen[id] {
+				list, seen[id] = append(list, l), true
+			}
+		}
+		return list
+	}
+	for _, part := range parts {
+		q := proto.CloneOf(filter)
+		q.Paths, q.Limit = part, cli.ListPage
+		for found := 0; found <= limit; {
+			page, read, err := b.Locks(ctx, q, opts)
+			if err != nil {
+				return nil, 0, err
+			}
+			all.Locks, all.Waiting = unseen(all.Locks, page.GetLocks()), unseen(all.Waiting, page.GetWaiting())
+			rev, found = max(rev, read.Rev), found+len(page.GetLocks())
+			if q.After = page.GetNext(); q.After == "" {
+				break
+			}
+		}
+	}
+	if len(parts) > 1 {
+		slices.SortFunc(all.Locks, func(x, y *boardpb.PathLock) int { return cmp.Compare(boardpb.LockKey(x.Path), boardpb.LockKey(y.Path)) })
+	}
+	if len(all.Locks) > limit {
+		all.Locks, all.Next = all.Locks[:limit], boardpb.LockKey(all.Locks[limit-1].Path)
+	}
+	return all, rev, nil
+}
+
+// printLocks prints no table at all if there are no locks and empty is "".
+func (a *app) printLocks(answer *wirepb.LocksAnswer, rev uint64, empty string) error {
+	table := &render.Table{Empty: empty, Columns: render.Cols("PATH", "HOLDER", "STATE", "ITEM", "LEFT", "+SINCE", "+GEN", "+LOOP")}
+	view := render.View{Object: render.From(jsonform.Locks(rev, answer)), Lines: []render.Object{}}
+	for _, l := range slices.Concat(answer.GetLocks(), answer.GetWaiting()) {
+		view.Lines = append(view.Lines, render.From(jsonform.PathLock(l)))
+		path, since := render.Safe(l.GetPath()), render.Time(l.GetSinceWallMs())
+		if l.GetWaiting() {
+			table.Row(path, l.GetHolder(), "waiting", l.GetItem(), "", since, "", l.GetLoop())
+			continue
+		}
+		view.Names = append(view.Names, path)
+		table.Row(path, l.GetHolder(), "held", l.GetItem(), render.Duration(max(0, l.GetExpiresInMs())), since, fmt.Sprint(l.GetGeneration()), l.GetLoop())
+	}
+	if len(table.Rows) > 0 || empty != "" {
+		view.Table = table
+	}
+	if answer.GetNext() != "" {
+		defer a.console.Warn("more locks: a larger --limit shows them")
+	}
+	return a.console.Out.Print(view)
+}

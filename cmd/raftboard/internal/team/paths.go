@@ -1,0 +1,109 @@
+package team
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/workpath"
+	wirepb "raftboard/transport/pb"
+)
+
+func literalFlag(c *cobra.Command, literal *bool) {
+	c.Flags().BoolVar(literal, "literal", false, "take each PATH as it is written, and do not look for the Git work tree")
+}
+
+// boardPaths turns arguments into the paths that the board knows, each one once.
+func boardPaths(args []string, literal bool) ([]string, error) {
+	paths, seen := make([]string, 0, len(args)), map[string]bool{}
+	for _, arg := range args {
+		if arg == "" {
+			return nil, exitcode.Usagef("name a file or a directory; . is the working directory", "a PATH is empty")
+		}
+		if !literal {
+			if strings.Contains(arg, "*") && !exists(arg) {
+				return nil, exitcode.Usagef("name the directory, which covers everything below it; --literal takes the * as it is",
+					"%q names no file, and paths have no wildcards", arg)
+			}
+			arg = workpath.Resolve("", arg)
+		}
+		if arg = path.Clean(arg); !seen[arg] {
+			paths, seen[arg] = append(paths, arg), true
+		}
+	}
+	return paths, nil
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}
+
+// somePaths names the first few paths on one line.
+func somePaths(paths []string, total int) string {
+	shown := paths[:min(len(paths), 3)]
+	text := render.Safe(strings.Join(shown, ", "))
+	if total > len(shown) {
+		text += fmt.Sprintf(" and %d more", total-len(shown))
+	}
+	return text
+}
+
+// inTheWay says who has each of some locks, in one line.
+func inTheWay(locks []*boardpb.PathLock) string {
+	var parts []string
+	for _, l := range locks[:min(len(locks), 3)] {
+		text := fmt.Sprintf("%s is locked by %s", render.Safe(l.GetPath()), l.GetHolder())
+		switch {
+		case l.GetWaiting():
+			text = fmt.Sprintf("%s waits for %s", l.GetHolder(), render.Safe(l.GetPath()))
+		case l.GetItem() != "":
+			text += " for " + l.GetItem()
+		default:
+			text += " (" + render.Duration(max(0, l.GetExpiresInMs())) + " left)"
+		}
+		parts = append(parts, text)
+	}
+	if len(locks) > len(parts) {
+		parts = append(parts, "there are more")
+	}
+	return strings.Join(parts, "; ")
+}
+
+// completeLocked offers the locked paths, as they are spelled from the working directory.
+func (a *app) completeLocked(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return a.completer.FromBoard(cmd, func(ctx context.Context, b *client.Board) (paths []string, err error) {
+		here := "."
+		if !cmd.Flags().Changed("literal") {
+			here = workpath.Resolve("", ".")
+		}
+		q := &wirepb.LocksQuery{Limit: cli.MaxCompletions}
+		if !cmd.Flags().Changed("force") {
+			if q.Holder, err = a.remote.Me(ctx); err != nil {
+				return nil, err
+			}
+		}
+		answer, _, err := b.Locks(ctx, q, a.remote.Reading())
+		for _, l := range answer.GetLocks() {
+			spelled := l.GetPath()
+			if rel, err := filepath.Rel(here, spelled); err == nil {
+				spelled = filepath.ToSlash(rel)
+			}
+			if render.Safe(spelled) == spelled && !slices.Contains(args, spelled) { // a shell prints what it is offered
+				paths = append(paths, spelled)
+			}
+		}
+		return paths, err
+	})
+}

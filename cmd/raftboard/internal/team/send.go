@@ -1,0 +1,145 @@
+package team
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) sendCommand() *cobra.Command {
+	var letter client.Letter
+	var wait time.Duration
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "send NAME TEXT", Short: "Send a message to an agent, or ask a person",
+		Long: `NAME may be several names with commas between them, and the name human reaches a person. A reply
+needs no NAME. The TEXT - stands for standard input. Messages are part of the transcript, so they
+are not private.
+
+With --wait, send prints the answer, or exits with 4 if none comes in time. A later answer arrives
+in your inbox.`,
+		Example: `raftboard send bob 'The API is merged.' --as ada
+raftboard send --reply-to 1 'Thanks, rebasing now.' --as bob
+raftboard send human 'May I drop the old table?' --as bob`,
+		Args: cobra.RangeArgs(1, 2),
+		Run: func(ctx context.Context, args []string) (err error) {
+			switch {
+			case wait < 0:
+				return exitcode.Usagef("--wait 5m", "--wait %v is negative", wait)
+			case c.Flags().Changed("reply-to") && letter.ReplyTo == 0:
+				return exitcode.Usagef(a.console.Hint("{inbox --all} shows their numbers"), "--reply-to 0 names no message")
+			case len(args) == 1 && letter.ReplyTo == 0:
+				return exitcode.Usagef(a.console.Hint("{send NAME}"), "send needs a NAME and a TEXT, or --reply-to and a TEXT")
+			case len(args) == 2:
+				for name := range strings.SplitSeq(args[0], ",") {
+					letter.To = append(letter.To, strings.TrimPrefix(strings.TrimSpace(name), "@"))
+				}
+			}
+			if letter.Text, err = cli.ReadText(args[len(args)-1:], "", a.console.In.Text); err != nil {
+				return err
+			}
+			return a.send(ctx, letter, wait)
+		}})
+	c.Flags().Uint64Var(&letter.ReplyTo, "reply-to", 0, "answer the message with this number, whose author gets the reply")
+	c.Flags().BoolVar(&letter.Person, "person", false, "say that a person wrote the message")
+	c.Flags().DurationVar(&wait, "wait", 0, "wait this long for an answer, and print it (default: do not wait)")
+	c.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return a.completeNames(cmd, args, typed)
+	}
+	return c
+}
+
+func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	send := b.Send
+	if a.g.Loop != "" {
+		send = b.AttachLoop(a.g.Loop).Send
+	} else if wait > 0 { // only a live loop shows others that somebody is there and waits for the answer
+		loop, err := b.OpenLoop(ctx, client.LoopOptions{Label: "send"})
+		if err != nil {
+			return cli.Refused(err)
+		}
+		defer (&cli.Taker{Remote: a.remote, Loop: loop, TTL: loop.TTL()}).Close(ctx)
+		send = loop.Send
+	}
+	r, err := cli.Settled(send(ctx, letter))
+	if err != nil {
+		return err
+	}
+	a.console.WarnUncounted(r)
+	a.warnOfAbsent(ctx, b, letter.To)
+	sent, number := jsonform.Sent(r), r.GetVersion()
+	if wait == 0 {
+		return a.console.Out.Print(render.View{Object: render.From(sent), Names: []string{cli.Num(number)},
+			Text: fmt.Sprintf("sent message %d  rev %d", number, r.GetRev())})
+	}
+
+	a.console.Warn("sent message %d; waiting up to %v for an answer", number, wait)
+	answers, _, err := b.Inbox(ctx, client.InboxOptions{AnswersTo: number, Wait: wait, Limit: inboxPage})
+	if err != nil {
+		a.console.WarnOfLoss("message %d was sent, so do not repeat it; its answer will be in your inbox", number)
+		return cli.Refused(err)
+	}
+	sent.Add("messages", jsonform.Each(answers.GetRows(), jsonform.Letter))
+	view := messagesView(sent, answers.GetRows(), "")
+	if len(answers.GetRows()) == 0 {
+		return cmp.Or(a.console.Out.Print(view), error(&exitcode.Error{Status: exitcode.State,
+			Msg:  fmt.Sprintf("nobody answered message %d within %v", number, wait),
+			Hint: a.console.Hint("a later answer arrives in your inbox: {inbox --wait 5m}")}))
+	}
+	return a.deliver(view, func() error { return a.markAnswers(ctx, b, answers.GetRows()) })
+}
+
+// markAnswers marks printed answers as read, unless that would skip an earlier message.
+func (a *app) markAnswers(ctx context.Context, b *client.Board, answers []*wirepb.ProjectRow) error {
+	if a.console.Out.Form == render.FormName {
+		return nil
+	}
+	unread, _, err := b.Inbox(ctx, client.InboxOptions{Limit: uint32(len(answers))})
+	through := uint64(0)
+	for _, row := range unread.GetRows() {
+		if !slices.ContainsFunc(answers, func(answer *wirepb.ProjectRow) bool { return numberOf(answer) == numberOf(row) }) {
+			break
+		}
+		through = numberOf(row)
+	}
+	if through > 0 {
+		_, err = cli.Settled(b.MarkRead(ctx, through, 0))
+	}
+	return err
+}
+
+// warnOfAbsent catches a mistyped name, which the board accepts. It is only a remark, so it ignores a failed read.
+func (a *app) warnOfAbsent(ctx context.Context, b *client.Board, names []string) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == client.Human })
+	if len(names) == 0 || a.g.Quiet {
+		return
+	}
+	answer, _, err := b.Who(ctx, mostNames, client.ReadOptions{})
+	if err != nil {
+		return
+	}
+	for _, name := range names {
+		i := slices.IndexFunc(answer.GetRows(), func(row *wirepb.WhoRow) bool { return row.GetName() == name })
+		if i >= 0 && answer.Rows[i].GetStatus() == "gone" || i < 0 && answer.GetTotal() <= mostNames {
+			a.console.Suggest("note: nobody called $name is here now, so the message waits in that inbox; {who} lists the names", name)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package team
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// pathsPerUnlock is the most that one command takes.
+const pathsPerUnlock = 256
+
+func (a *app) unlockCommand() *cobra.Command {
+	var force, literal bool
+	c := cli.Leaf(cli.Verb{Use: "unlock PATH…", Short: "End your locks on and below some paths",
+		Long: `With --loop, or under work, run or lock, it ends the locks of that loop. Otherwise it ends all that
+are held under your name. It exits with 4 if it ended nothing and somebody else holds a lock there.`,
+		Example: `raftboard lock src/api.go src/api_test.go
+raftboard unlock src`,
+		Args: cobra.MinimumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			paths, err := boardPaths(args, literal)
+			if err != nil {
+				return err
+			}
+			return a.unlock(ctx, paths, force)
+		}})
+	c.Flags().BoolVar(&force, "force", false, "also end the locks of others, which takes the role orchestrator or operator")
+	literalFlag(c, &literal)
+	c.ValidArgsFunction = a.completeLocked
+	return c
+}
+
+func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	unlock := b.Unlock
+	if a.g.Loop != "" {
+		unlock = b.AttachLoop(a.g.Loop).Unlock
+	}
+	all := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: &boardpb.Tally{}}
+	for part := range slices.Chunk(paths, pathsPerUnlock) {
+		r, err := cli.Settled(unlock(ctx, part, client.UnlockOptions{Force: force}))
+		if err != nil {
+			if all.Tally.Changed > 0 {
+				a.console.WarnOfLoss("%s had been ended before this:", cli.CountOf(all.Tally.Changed, "lock"))
+			}
+			return err
+		}
+		all.Tally.Changed += r.GetTally().GetChanged()
+		all.Tally.Forbidden += r.GetTally().GetForbidden()
+		all.Rev, all.Locks, all.Ended = max(all.Rev, r.GetRev()), append(all.Locks, r.GetLocks()...), append(all.Ended, r.GetEnded()...)
+	}
+	text := fmt.Sprintf("unlocked %s  rev %d", cli.CountOf(all.Tally.Changed, "path"), all.Rev)
+	switch {
+	case all.Tally.Changed == 0 && len(all.Locks) > 0:
+		return a.notYours(ctx, all.Locks)
+	case all.Tally.Changed == 0:
+		text = "nothing was unlocked: you hold no lock on or below " + somePaths(paths, len(paths))
+		defer a.mentionCovering(ctx, b, paths)
+	case len(all.Locks) > 0:
+		defer a.console.Warn("note: unlock left %s of others: %s", cli.CountOf(all.Tally.Forbidden, "lock"), inTheWay(all.Locks))
+	}
+	return a.console.Out.Print(render.View{Object: render.From(jsonform.Unlocked(all)), Text: text})
+}
+
+// notYours refuses an unlock that met only the locks of others.
+func (a *app) notYours(ctx context.Context, locks []*boardpb.PathLock) error {
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_HELD, Field: "unlock", Holder: locks[0].GetHolder(), Locks: locks, Message: inTheWay(locks)}
+	r.Hint = a.console.Hint("ask for it: {send $holder}; an orchestrator or an operator can end it: {unlock-force PATH}", r.Holder)
+	if me, _ := a.remote.Me(ctx); me == r.Holder {
+		r.Hint = a.console.Hint("another loop of yours holds it; to end it, add {with-loop $loop}", locks[0].GetLoop())
+	}
+	return &exitcode.Refused{Result: r}
+}
+
+// mentionCovering keeps "nothing was unlocked" from reading as "it is free". It is only a remark, so it ignores a failed read.
+func (a *app) mentionCovering(ctx context.Context, b *client.Board, paths []string) {
+	if answer, _, _ := readLocks(ctx, b, paths, &wirepb.LocksQuery{}, a.remote.Reading(), 1); len(answer.GetLocks()) > 0 {
+		a.console.Warn("note: %s, and that covers what is below it", inTheWay(answer.GetLocks()))
+	}
+}
