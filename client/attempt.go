@@ -67,6 +67,9 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	if errors.Is(err, ErrStopWork) {
 		w.stop(err)
 	}
+	if ended := lease.elsewhere.Load(); ended != nil {
+		return *ended, nil
+	}
 	if ended, over := w.overruled(lease); over {
 		return ended, nil
 	}
@@ -118,7 +121,7 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		if err := checkResultSize(done.Result); err != nil {
 			return nil, err
 		}
-		if w.claiming.Err() != nil {
+		if w.claiming.Err() != nil || w.opts.LoopPerItem {
 			return lease.Complete(ctx, done.Result, done.ResultsKey)
 		}
 		next, res, err = lease.completeWith(ctx, holding, done, w.claimOp())
@@ -172,7 +175,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	if err != nil {
 		return w.lookUp(lease, err)
 	}
-	if w.record(lease).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts
+	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
@@ -237,35 +240,8 @@ func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Resul
 // lookUp asks the board how a lease ended that the worker could not end. The work function may have
 // ended it itself, or a command may have been applied although its answer was lost.
 func (w *worker) lookUp(lease *Lease, err error) Attempt {
-	record := w.record(lease)
-	for _, p := range record.GetPrevious() {
-		if p.Generation != lease.Generation() {
-			continue
-		}
-		parked := record.Generation == p.Generation && record.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
-		switch p.EndedBy {
-		case boardpb.EndedBy_ENDED_BY_COMPLETED:
-			return lease.attemptWith(AttemptDone, nil)
-		case boardpb.EndedBy_ENDED_BY_RELEASED:
-			if parked {
-				return lease.attemptWith(AttemptParked, errors.New(record.Reason))
-			}
-			if p.Reason != "" { // only a release with a delay has one, and it outlasts the delay
-				return lease.attemptWith(AttemptPostponed, errors.New(p.Reason))
-			}
-			return lease.attemptWith(AttemptGivenBack, nil)
-		case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
-			cause := errors.New(p.Reason)
-			if p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
-				cause = explained{p.Reason, ErrTimeLimit}
-			}
-			if parked {
-				return lease.attemptWith(AttemptParked, cause)
-			}
-			return lease.attemptWith(AttemptFailed, cause)
-		case boardpb.EndedBy_ENDED_BY_CANCELLED:
-			return lease.attemptWith(AttemptCancelled, explained{p.Reason, ErrItemCancelled})
-		}
+	if ended, known := lease.attemptIn(lease.record(w.working)); known {
+		return ended
 	}
 	switch lease.Ended().Cause { // the record is gone, or the board did not answer
 	case boardpb.EndedBy_ENDED_BY_CANCELLED:
@@ -275,6 +251,40 @@ func (w *worker) lookUp(lease *Lease, err error) Attempt {
 	}
 	w.report(err)
 	return lease.attemptWith(AttemptLost, err)
+}
+
+// attemptIn tells how a key's record says that this lease ended, unless it was lost or the record does not say.
+func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
+	for _, p := range record.GetPrevious() {
+		if p.Generation != l.Generation() {
+			continue
+		}
+		parked := record.Generation == p.Generation && record.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
+		switch p.EndedBy {
+		case boardpb.EndedBy_ENDED_BY_COMPLETED:
+			return l.attemptWith(AttemptDone, nil), true
+		case boardpb.EndedBy_ENDED_BY_RELEASED:
+			if parked {
+				return l.attemptWith(AttemptParked, errors.New(record.Reason)), true
+			}
+			if p.Reason != "" { // only a release with a delay has one, and it outlasts the delay
+				return l.attemptWith(AttemptPostponed, errors.New(p.Reason)), true
+			}
+			return l.attemptWith(AttemptGivenBack, nil), true
+		case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+			cause := errors.New(p.Reason)
+			if p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
+				cause = explained{p.Reason, ErrTimeLimit}
+			}
+			if parked {
+				return l.attemptWith(AttemptParked, cause), true
+			}
+			return l.attemptWith(AttemptFailed, cause), true
+		case boardpb.EndedBy_ENDED_BY_CANCELLED:
+			return l.attemptWith(AttemptCancelled, explained{p.Reason, ErrItemCancelled}), true
+		}
+	}
+	return Attempt{}, false
 }
 
 // explained is one of this package's errors in the words of the board, if it has any.
@@ -287,15 +297,15 @@ func (e explained) Error() string { return cmp.Or(e.reason, e.kind.Error()) }
 func (e explained) Unwrap() error { return e.kind }
 
 // record reads the board's record of a leased key. It returns nil if no answer comes soon.
-func (w *worker) record(lease *Lease) *boardpb.Lease {
-	ctx, cancel := context.WithTimeout(w.working, partingTime)
+func (l *Lease) record(ctx context.Context) *boardpb.Lease {
+	ctx, cancel := context.WithTimeout(ctx, partingTime)
 	defer cancel()
-	got, _, err := w.b.Get(ctx, lease.Key(), ReadOptions{})
+	got, _, err := l.loop.b.Get(ctx, l.Key(), ReadOptions{})
 	if !errors.Is(err, ErrNotFound) {
 		return got.GetLease()
 	}
 	// A key that serves as a lock has a record but no value.
-	found, _, _ := w.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: lease.Key(), Limit: 1, States: []boardpb.LeaseState{
+	found, _, _ := l.loop.b.Leases(ctx, &wirepb.LeasesQuery{Pattern: l.Key(), Limit: 1, States: []boardpb.LeaseState{
 		boardpb.LeaseState_LEASE_STATE_FREE, boardpb.LeaseState_LEASE_STATE_HELD,
 		boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED,
 	}}, ReadOptions{})

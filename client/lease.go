@@ -35,6 +35,8 @@ type Lease struct {
 	grantedAt  time.Time
 	timeLimit  time.Duration // that the claim asked for
 
+	elsewhere atomic.Pointer[Attempt] // set once another process is known to have ended it
+
 	mu       sync.Mutex
 	stage    leaseStage
 	explicit bool      // a keepalive may not cover it: renewed by heartbeat
@@ -165,8 +167,7 @@ const (
 // RetryAfter is how long the item is best left alone when this attempt fails: 1 s after the first one, twice
 // as long after each further one, at most 5 min.
 func (l *Lease) RetryAfter() time.Duration {
-	failed := min(max(l.Attempts(), 1)-1, 16)
-	return min(firstRetry<<failed, longestRetry)
+	return RetryAfterAttempts(l.Attempts())
 }
 
 // Fail gives the item back with a reason, claimable again after retryAfter.

@@ -33,6 +33,9 @@ type WorkOptions struct {
 	// TimeLimit fails an attempt that takes longer, and ends its function's context with ErrTimeLimit. The board
 	// frees the item even if the function never returns. 0 is no limit. It needs feature level 3.
 	TimeLimit time.Duration
+	// LoopPerItem gives each item a new loop, so that the locks, waits and views of files that its work
+	// leaves behind end with it. That costs three more commits for each item. Loop.Nonce is then ignored.
+	LoopPerItem bool
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
 	Abort <-chan struct{}
@@ -86,6 +89,9 @@ func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Cont
 	if opts.Concurrency < 0 {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "concurrency",
 			Message: fmt.Sprintf("concurrency: %d is below 0", opts.Concurrency), Hint: "use 1 or more"}}
+	}
+	if opts.LoopPerItem {
+		opts.Loop.Nonce = "" // it would give the same loop again
 	}
 	w := &worker{b: b, opts: opts, fn: fn, began: time.Now(), waiting: newTurn(),
 		started: make(chan struct{}), ranDry: make(chan struct{}, 1)}
@@ -197,8 +203,16 @@ func (w *worker) runSlot(opts LoopOptions) {
 		if loop == nil {
 			loop, err = w.b.OpenLoop(w.claiming, opts)
 		}
+		worked := false
 		if err == nil {
-			err = w.series(loop)
+			worked, err = w.series(loop)
+		}
+		if worked && w.opts.LoopPerItem {
+			used := loop
+			if loop = nil; w.claiming.Err() == nil { // first, so that the name never seems to have left the board
+				loop, err = w.b.OpenLoop(w.claiming, opts)
+			}
+			w.close(used)
 		}
 		if errors.Is(err, ErrLoopEnded) {
 			loop = nil // it was silent for too long, in a pause perhaps; the next one starts afresh
@@ -219,17 +233,17 @@ func (w *worker) runSlot(opts LoopOptions) {
 }
 
 // series claims an item, unless none comes in time, and works for as long as each completion brings another.
-func (w *worker) series(loop *Loop) error {
+func (w *worker) series(loop *Loop) (worked bool, err error) {
 	holding, letGo := context.WithCancel(context.WithoutCancel(w.working))
 	defer letGo() // also when fn panics
 	lease, err := w.next(holding, loop)
-	for lease != nil {
+	for worked = lease != nil; lease != nil; {
 		var ended Attempt
 		w.attemptBegan()
 		ended, lease = w.attempt(holding, lease)
 		w.attemptEnded(ended)
 	}
-	return err
+	return worked, err
 }
 
 // attempt works on one item. It also returns the next one, if the completion claimed it.

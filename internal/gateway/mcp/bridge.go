@@ -30,6 +30,9 @@ type Bridge struct {
 	Agent    string // shares its loop with HTTP callers of that name; "": a loop of its own
 	Toolsets string
 	Version  string
+
+	// Item is set instead of Agent if a worker started the agent. The bridge then works in the worker's loop, on this item alone.
+	Item *lease.Handle
 }
 
 // Serve answers requests until in or ctx ends, and then gives the agent's leases back. It outlives
@@ -45,7 +48,7 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	endWaits, stopWaits := context.WithCancel(endCalls)
 	defer stopWaits()
 	s := &session{endCalls: endCalls, endWaits: endWaits}
-	s.keeper = newKeeper(&s.agent, b.Agent != "")
+	s.keeper = newKeeper(&s.agent, b.Agent != "" || b.Item != nil)
 
 	b.Client.OnEnded = s.keeper.ended
 	b.Client.NoLeader = cmp.Or(b.Client.Timeout, client.DefaultConfig().Timeout) // a refusal costs a model more than a slow election
@@ -57,6 +60,9 @@ func (b Bridge) Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	principal, _, _ := strings.Cut(b.Client.As, ":") // roles may follow the name
 	s.agent = toolset.Agent{Loops: &lease.Loops{}, Keeper: s.keeper, Principal: principal, Caller: lease.Caller{
 		Client: c, Board: cmp.Or(b.Board, "default"), Agent: cmp.Or(b.Agent, "mcp-"+strings.ToLower(rand.Text())), TTL: loopTTL}}
+	if b.Item != nil {
+		s.agent.Item, s.agent.Loop, s.agent.Agent = b.Item, b.Item.Loop, ""
+	}
 
 	var renewing sync.WaitGroup
 	renewing.Go(func() { s.keeper.run(endCalls) })

@@ -14,6 +14,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/gatewaytest"
 	"raftboard/internal/gateway/mcp"
+	"raftboard/internal/gateway/toolset"
 	"raftboard/transport/clustertest"
 )
 
@@ -23,13 +24,17 @@ func bridgeTo(c *gatewaytest.Cluster, agent string) mcp.Bridge {
 
 // startBridge returns a host, and a function that ends its bridge as a signal does.
 func startBridge(t *testing.T, c *gatewaytest.Cluster, agent string) (host, func()) {
+	return serveBridge(t, bridgeTo(c, agent))
+}
+
+func serveBridge(t *testing.T, bridge mcp.Bridge) (host, func()) {
 	stdin, toBridge := io.Pipe()
 	fromBridge, stdout := io.Pipe()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := bridgeTo(c, agent).Serve(ctx, stdin, stdout); err != nil {
+		if err := bridge.Serve(ctx, stdin, stdout); err != nil {
 			t.Error(err)
 		}
 	}()
@@ -89,7 +94,7 @@ func TestTheBridgeStartsBeforeAnyNode(t *testing.T) {
 		c.Kill(0)
 		start := time.Now()
 		h, _ := startBridge(t, c, "")
-		if n := len(must(h.ListTools(t.Context(), nil)).Tools); n != 24 || time.Since(start) > 5*time.Second {
+		if n := len(must(h.ListTools(t.Context(), nil)).Tools); n != len(must(toolset.NewCatalog().Select("all")).Tools()) || time.Since(start) > 5*time.Second {
 			t.Errorf("%d tools after %v of virtual time", n, time.Since(start))
 		}
 		wantText(t, h.InitializeResult().Instructions, "bb_claim")
@@ -150,8 +155,8 @@ func TestAnAgentThatWaitsForWorkIsToldWhatItStillHolds(t *testing.T) {
 			must(c.Dial("lead").Board("").Enqueue(t.Context(), &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/a", Value: []byte("1")}}}))
 		})
 		lease := h.call("bb_claim", args{"next": "claims/*", "wait": 30, "ttl": 6}, granted)
-		h.call("bb_claim", args{"next": "claims/*", "wait": 30}, `error: timeout.*You still hold claims/a.*call bb_claims$`)
+		h.call("bb_claim", args{"next": "claims/*", "wait": 30}, `timeout.*You still hold claims/a.*call bb_claims$`)
 		h.call("bb_finish", args{"lease": lease, "action": "complete"}, "completed")
-		h.call("bb_claim", args{"next": "claims/*"}, `error: timeout[^\n]*you can stop[^\n]*$`)
+		h.call("bb_claim", args{"next": "claims/*"}, `timeout[^\n]*you can stop[^\n]*$`)
 	})
 }

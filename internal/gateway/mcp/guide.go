@@ -60,11 +60,18 @@ func (s *session) firstCall() (undo func()) {
 
 // guide tells how to work on the board with the tools of a set.
 func (s *session) guide(settings *boardpb.BoardSettings, set toolset.Set) string {
+	if s.agent.Item != nil {
+		return s.itemInstructions(settings)
+	}
 	var tools []string
 	for _, t := range set.Tools() {
 		tools = append(tools, t.Name)
 	}
 	return modeltext.Prompt(modeltext.MCP, s.agent.Board, settings, tools...)
+}
+
+func (s *session) itemInstructions(settings *boardpb.BoardSettings) string {
+	return modeltext.ItemInstructions(s.agent.Board, s.agent.Principal, s.agent.Item.Key, s.agent.Item.String(), settings)
 }
 
 // addGuide puts the guide into a session's first answer, since many hosts show a model few of a server's

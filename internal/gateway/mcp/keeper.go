@@ -41,8 +41,7 @@ type keeper struct {
 	losses map[string]string // by key: why, until the model has been told
 	due    time.Time         // of the next keepalive
 	active bool              // the loop is shared, and the agent has called a tool
-
-	joined bool // it has looked for the loop of a shared name; only run uses this
+	joins  bool              // the next keepalive first finds or opens the agent's loop
 }
 
 type grant struct {
@@ -79,15 +78,21 @@ func (k *keeper) Finished(key string, generation uint64) {
 	if generation == 0 || k.held[key].Generation == generation {
 		delete(k.held, key)
 	}
+	if dir, isLock := boardpb.LockPath(key); isLock && generation == 0 { // an unlock also ends the locks below
+		maps.DeleteFunc(k.held, func(held string, _ grant) bool {
+			path, isLock := boardpb.LockPath(held)
+			return isLock && (dir == "." || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/"))
+		})
+	}
 }
 
-// called starts the renewal of a shared loop, which may hold leases from before this process. It waits
-// for a first call because hosts also start bridges that no agent uses.
+// called gives an agent without a live loop one, so that others see it, and so that a shared loop's leases from before
+// this process are renewed. It waits for a call because hosts also start bridges that no agent uses.
 func (k *keeper) called() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.shared && !k.active {
-		k.active = true
+	if k.agent.Item == nil && (len(k.loops) == 0 || k.shared && !k.active) {
+		k.active, k.joins = k.shared, true
 		k.renewWithin(0)
 	}
 }
@@ -108,12 +113,15 @@ func (k *keeper) onBoard(ctx context.Context) (leases []*boardpb.Lease) {
 // stillHeld returns a reminder to append to an answer, or "". An agent that missed or forgot a grant
 // would otherwise wait for its own lease, which never runs out.
 func (k *keeper) stillHeld(ctx context.Context) string {
+	reminder := ""
 	for _, l := range k.onBoard(ctx) {
-		if !strings.HasPrefix(l.Key, "phase:") {
+		if strings.HasPrefix(l.Key, boardpb.LockPrefix) {
+			reminder = "\nYou still have files locked, which others cannot edit. If you are done with them, call bb_lock with unlock"
+		} else if !strings.HasPrefix(l.Key, "phase:") {
 			return "\nYou still hold " + l.Key + ", and nobody else can finish it. To see all your leases, call bb_claims"
 		}
 	}
-	return ""
+	return reminder
 }
 
 // renewWithin brings the next keepalive forward. The caller holds the lock.
@@ -177,7 +185,10 @@ func (k *keeper) renew(ctx context.Context) {
 		interval = min(interval, g.duration/3)
 	}
 	k.due = time.Now().Add(max(interval, shortestPause))
-	loops := slices.Collect(maps.Keys(k.loops))
+	loops, joins := slices.Collect(maps.Keys(k.loops)), k.joins
+	if k.joins = false; k.agent.Item != nil && len(k.held) == 0 {
+		loops = nil // the worker renews its loop, and the item must be free again if the worker dies
+	}
 	k.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(ctx, max(interval, shortestTry))
@@ -193,6 +204,28 @@ func (k *keeper) renew(ctx context.Context) {
 		}
 		k.mu.Unlock()
 	}
+	if joins {
+		k.join(ctx)
+	}
+}
+
+// join finds or opens the agent's loop.
+func (k *keeper) join(ctx context.Context) {
+	var id string
+	err := k.agent.Loops.With(ctx, k.agent.Caller, func(loop *client.Loop) error {
+		_, err := loop.Keepalive(ctx) // only a write shows that the remembered loop has ended
+		id = loop.ID()
+		return err
+	})
+	if err == nil {
+		k.Using(id)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if errors.Is(err, client.ErrUnavailable) {
+		k.joins = true
+		k.renewWithin(time.Second)
+	}
 }
 
 // followSharedLoop times the next keepalive for leases that other processes claimed under the agent's name.
@@ -202,15 +235,10 @@ func (k *keeper) followSharedLoop(ctx context.Context) {
 	k.mu.Unlock()
 	defer cancel()
 	next := loopTTL
-	if !k.joined {
-		err := k.agent.Loops.With(ctx, k.agent.Caller, func(loop *client.Loop) error {
-			k.Using(loop.ID())
-			return nil
-		})
-		k.joined, next = !errors.Is(err, client.ErrUnavailable), 0
-	}
 	for _, l := range k.onBoard(ctx) {
-		next = min(next, time.Duration(l.DurationMs)*time.Millisecond/3)
+		if l.LockFor == "" { // a lock for an item has no duration of its own
+			next = min(next, time.Duration(l.DurationMs)*time.Millisecond/3)
+		}
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -237,7 +265,8 @@ func gone(err error) bool {
 	return errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrLoopEnded) || errors.Is(err, client.ErrStopping)
 }
 
-// giveBack releases the agent's leases without using up an attempt, and closes a loop that is not shared.
+// giveBack releases the agent's leases and locks without using up an attempt, and closes a loop that is not shared.
+// A worker's item stays with the worker, because the keeper was never granted it.
 func (k *keeper) giveBack(ctx context.Context) (failed error) {
 	k.mu.Lock()
 	loops, held := maps.Clone(k.loops), maps.Clone(k.held)
@@ -259,12 +288,14 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 	var releases errgroup.Group
 	releases.SetLimit(64)
 	for _, l := range status.Leases {
-		if k.shared && held[l.Key].Generation != l.Generation {
+		if k.shared && held[l.Key].Generation != l.Generation || l.LockFor != "" { // such a lock ends with its item
 			continue
 		}
 		releases.Go(func() (err error) {
 			if phase, isLock := strings.CutPrefix(l.Key, "phase:"); isLock {
 				_, err = loop.UnlockPhase(ctx, phase, l.Generation)
+			} else if path, isLock := boardpb.LockPath(l.Key); isLock {
+				_, err = loop.Unlock(ctx, []string{path}, client.UnlockOptions{Generation: l.Generation})
 			} else {
 				_, err = k.agent.Loops.Release(ctx, k.agent.Caller, lease.HandleOf(loop.Board(), l), true)
 			}

@@ -63,6 +63,9 @@ func (s *session) settings(ctx context.Context) *boardpb.BoardSettings {
 }
 
 func (s *session) instructions(ctx context.Context) string {
+	if s.agent.Item != nil {
+		return s.itemInstructions(nil) // the first answer adds the board's keys
+	}
 	return modeltext.Instructions(s.agent.Board, s.agent.Principal, s.settings(ctx))
 }
 

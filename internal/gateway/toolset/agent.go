@@ -18,6 +18,8 @@ type Agent struct {
 	Loops     *lease.Loops
 	Principal string // "": the cluster is asked when a tool needs it
 	Keeper    Keeper // nil: the model extends its leases itself
+
+	Item *lease.Handle // set if a worker started the agent for this one item; Loop is then the worker's
 }
 
 // Keeper renews an agent's loop, and with it the leases and locks of that loop.

@@ -34,6 +34,9 @@ type claimInput struct {
 }
 
 func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, error) {
+	if a.Item != nil {
+		return ownItem(ctx, a, in)
+	}
 	if a.Keeper == nil {
 		in.TTL = cmp.Or(in.TTL, unattendedTTL)
 	} else if err := a.inLoop(ctx, func(*client.Loop) error { return nil }); err != nil { // the keeper must know the loop even if nothing is granted

@@ -70,12 +70,12 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 	switch {
 	case l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == h.Generation:
 		limit := l.MaxAttempts
-		if limit == 0 {
+		if limit == 0 && a.Item == nil { // a worker sets its own limit, or none
 			if limit, err = a.attemptLimit(ctx, h.Key); err != nil {
 				return nil, "", err
 			}
 		}
-		op.Park = op.Park || attemptOf(l) >= limit
+		op.Park = op.Park || limit > 0 && attemptOf(l) >= limit
 		op.RetryAfterMs = cmp.Or(op.RetryAfterMs, client.RetryAfterAttempts(l.Attempts).Milliseconds())
 	case a.Key != "" && slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool {
 		return p.Generation == h.Generation && p.Loop == h.Loop && p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED

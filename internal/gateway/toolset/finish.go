@@ -85,7 +85,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		return nil, err
 	}
 	a.finished(h.Key, h.Generation)
-	return &client.Observation{Outcome: "ok", Text: text + ". For more work, call bb_claim.", Ref: res.ResultRef, Version: res.Version}, nil
+	return &client.Observation{Outcome: "ok", Text: text + ". " + a.nextStep(), Ref: res.ResultRef, Version: res.Version}, nil
 }
 
 // release gives an item back untried, and says what became of it.
@@ -97,7 +97,8 @@ func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64) 
 		}
 		text += " without a delay, which this cluster supports only with the action fail"
 	}
-	res, err = a.Loops.Release(ctx, a.Caller, h, true)
+	// A worker starts the next agent at once, and without a count it would do so for ever.
+	res, err = a.Loops.Release(ctx, a.Caller, h, a.Item == nil)
 	return res, text, err
 }
 
@@ -128,7 +129,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	seen := &client.Observation{Outcome: "ok", Ref: fmt.Sprintf("%s@%d", res.Key, res.Version), Version: res.Version}
 	seen.Text = "saved " + seen.Ref + " as partial work on " + h.Key + "; the next save replaces it. "
 	if res.Late {
-		seen.Text += "Your claim has ended, so stop this work. For more work, call bb_claim."
+		seen.Text += "Your claim has ended, so stop this work. " + a.nextStep()
 	} else if renewed, err := accepted(a.Loops.Heartbeat(ctx, a.Caller, h, in.TTL.orDefault())); err != nil {
 		seen.Text += "The lease could not be renewed: call bb_finish with the action extend."
 	} else {

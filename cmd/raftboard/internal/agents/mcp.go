@@ -50,12 +50,25 @@ func (a *app) mcpCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "mcp", Short: "Serve the board's tools to one agent over MCP, on stdin and stdout",
 		Long: `An agent's host starts this bridge; "raftboard mcp config" prints the configuration for that. The
 bridge renews the agent's leases, survives failovers, and releases the leases when it ends. Give
-each agent its own --as name or token.`,
+each agent its own --as name or token; without one, each bridge makes up a name such as ann-k3x7q.
+
+Under "raftboard work" or "run", the bridge serves that one item. It then takes the lease, nodes,
+board, name and credentials from the worker's variables, whatever its own flags say.`,
 		Example: `raftboard mcp --as scout --toolsets phases,transcript`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
-			if err := o.check(c.Flags()); err != nil {
+			item, err := a.adoptItem(c.Flags())
+			if err = cmp.Or(o.check(c.Flags()), err); err != nil {
 				return err
+			}
+			if item != nil {
+				o.agent = ""
+			} else if a.g.As+o.agent+a.g.Token+a.g.TokenFile+a.g.TLS.Cert == "" {
+				user, err := a.g.WhoAmI()
+				if err != nil {
+					return err
+				}
+				a.g.As = sessionName(user)
 			}
 			cfg, err := a.remote.ClientConfig()
 			if err != nil {
@@ -67,7 +80,7 @@ each agent its own --as name or token.`,
 			}
 			// A dead host must not end the process before it has given its leases back.
 			signal.Ignore(syscall.SIGPIPE)
-			return mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Toolsets: o.toolsets, Version: a.version}.Serve(ctx, a.console.Stdin, a.console.Stdout)
+			return mcp.Bridge{Client: cfg, Board: a.g.Board, Agent: o.agent, Item: item, Toolsets: o.toolsets, Version: a.version}.Serve(ctx, a.console.Stdin, a.console.Stdout)
 		}})
 	o.declare(c.Flags())
 	c.AddCommand(a.mcpConfigCommand())

@@ -17,15 +17,28 @@ const killAfter = 10 * time.Second
 // ExitError says that a command ended with a status other than 0.
 type ExitError struct {
 	Status int    // as a shell reports it: 128 + n after signal n
-	Stderr string // the end of its standard error, if that was captured
+	Output string // the end of its standard error, or else of its standard output, if they were captured
 }
 
 func (e *ExitError) Error() string {
 	text := fmt.Sprintf("the command ended with %d", e.Status)
-	if e.Stderr != "" {
-		text += ": " + e.Stderr
+	if e.Output != "" {
+		text += ": " + e.Output
 	}
 	return text
+}
+
+// UnfinishedError says that a command which has to complete its item exited with 0, which alone completes nothing.
+type UnfinishedError struct {
+	Output string // the end of its standard output, or else of its standard error, if they were captured
+}
+
+func (e *UnfinishedError) Error() string {
+	const text = "the command ended without completing its item"
+	if e.Output == "" {
+		return text
+	}
+	return text + ": " + lastBytes(e.Output, reasonBytes-len(" without completing its item"))
 }
 
 // Process is a running command that leads a process group.

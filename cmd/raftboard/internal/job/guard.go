@@ -69,6 +69,9 @@ func (g *Guard) watch(group int) (forget func()) {
 // WatchLoop registers a loop that holds items for this process.
 func (g *Guard) WatchLoop(id string) { _, _ = fmt.Fprintln(g.pipe, loopPrefix+id) }
 
+// ForgetLoop undoes WatchLoop.
+func (g *Guard) ForgetLoop(id string) { _, _ = fmt.Fprintln(g.pipe, "-"+loopPrefix+id) }
+
 const loopPrefix = "loop "
 
 // Close ends the guard without letting it act. It returns an error if the guard had ended before.
@@ -90,6 +93,8 @@ func RunGuard(input io.Reader) (loops []string) {
 		case err != nil:
 			if id, isLoop := strings.CutPrefix(lines.Text(), loopPrefix); isLoop && !slices.Contains(loops, id) {
 				loops = slices.Insert(loops, 0, id)
+			} else if id, forget := strings.CutPrefix(lines.Text(), "-"+loopPrefix); forget {
+				loops = slices.DeleteFunc(loops, func(watched string) bool { return watched == id })
 			}
 		case n > 1: // kill(2) reads 0 and -1 as far more than one command
 			groups[int(n)] = true

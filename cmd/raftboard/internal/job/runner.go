@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,22 +26,35 @@ type Runner struct {
 	Argv  []string
 	Text  bool // the output is text even if it looks like JSON
 	Guard *Guard
+
+	RequireFinish bool // the command completes its item itself, so its output is only logged
+	Prompt        bool // the input is text that is passed on as it is, and not an item's value
 }
 
 // Run gives the command an item's value on its standard input, and returns the result that its
 // standard output makes. It passes each line of the standard error to log. No process of the
-// command's group survives the call.
+// command's group survives the call. With RequireFinish, the error after exit status 0 is an *UnfinishedError.
 func (r *Runner) Run(ctx context.Context, value []byte, env []string, log func(line string)) ([]byte, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	stdout, stderr := &output{overflow: stop}, &errorLog{log: log}
-	err := r.execute(ctx, inputOf(value), env, stdout, stderr)
+	if !r.Prompt {
+		value = inputOf(value)
+	}
+	stdout, said, stderr := &output{overflow: stop}, &errorLog{log: log}, &errorLog{log: log}
+	var to io.Writer = stdout
+	if r.RequireFinish {
+		to = said
+	}
+	err := r.execute(ctx, value, env, to, stderr)
+	said.flush()
 	stderr.flush()
 	var exit *ExitError
 	if errors.As(err, &exit) {
-		exit.Stderr = stderr.tail
+		exit.Output = cmp.Or(stderr.tail, said.tail, endOf(stdout.data))
 	}
 	switch {
+	case r.RequireFinish && err == nil: // an agent gives up on standard output, and some log their steps on standard error
+		return nil, &UnfinishedError{Output: cmp.Or(said.tail, stderr.tail)}
 	case stdout.tooLarge:
 		return nil, ErrTooLarge
 	case err != nil:

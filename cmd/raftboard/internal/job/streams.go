@@ -119,7 +119,20 @@ func (e *errorLog) flush() {
 		e.tail += " | "
 	}
 	e.tail += strings.TrimSpace(line)
-	if extra := len(e.tail) - reasonBytes; extra > 0 {
-		e.tail = "…" + strings.ToValidUTF8(e.tail[extra+len("…"):], "")
+	e.tail = lastBytes(e.tail, reasonBytes)
+}
+
+func lastBytes(text string, n int) string {
+	if extra := len(text) - n; extra > 0 {
+		return "…" + strings.ToValidUTF8(text[extra+len("…"):], "")
 	}
+	return text
+}
+
+// endOf words the end of an output for a reason.
+func endOf(output []byte) string {
+	end := &errorLog{log: func(string) {}}
+	_, _ = end.Write(output[max(0, len(output)-longestLine):]) // it cannot fail
+	end.flush()
+	return end.tail
 }

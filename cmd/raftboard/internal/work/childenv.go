@@ -14,7 +14,6 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/gateway/lease"
 )
 
 // childEnv is the environment of a command that works under a lease. The prerequisites go into a
@@ -27,9 +26,8 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanU
 		}
 		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
 	}
-	loop := held.Loop()
-	handle := lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
-	env = append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+loop.ID(), "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
+	handle := handleOf(held)
+	env = append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+handle.Loop, "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		"RAFTBOARD_NEEDS_FILE="+needs,
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.

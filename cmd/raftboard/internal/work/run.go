@@ -26,6 +26,8 @@ type runFlags struct {
 	result     string
 	text       bool
 	resultsKey string
+
+	requireFinish bool
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -54,6 +56,9 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if (f.claim == "") == (f.next == "") {
 				return exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}"), "run needs either --claim KEY or --next PATTERN")
 			}
+			if f.requireFinish && f.result+f.resultsKey != "" {
+				return exitcode.Usagef("leave out --result and --results-key", "with --require-finish, the command stores the result itself")
+			}
 			if err := checkTimeLimit(c.Flags(), f.timeLimit); err != nil {
 				return err
 			}
@@ -72,6 +77,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().StringVar(&f.result, "result", "", "store this JSON `FILE`, which CMD writes, as the result; one that is too large parks the item")
 	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
+	c.Flags().BoolVar(&f.requireFinish, "require-finish", false, requireFinishUsage)
 	return c
 }
 
@@ -126,8 +132,12 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.finish(f, lease, client.ErrStopWork))
 	}
 	var exit *job.ExitError
-	err = cli.AwaitChild(ctx, lease.Context(), process)
-	switch {
+	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
+	err = cli.AwaitChild(ctx, running, process)
+	stop()
+	switch exited := err == nil || errors.As(err, &exit); {
+	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
+		return a.requireFinish(ctx, f, lease, exit)
 	case err == nil:
 		return a.finish(f, lease, nil)
 	case errors.Is(err, client.ErrLost):
@@ -137,7 +147,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 			a.console.Warn("warning: %s was not given back: %v", lease.Key(), err)
 		}
 		return ctx.Err()
-	case errors.As(err, &exit):
+	case exited:
 		if err := a.finish(f, lease, exit); err != nil {
 			return err
 		}
@@ -182,7 +192,10 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 		return overruled
 	}
 	if r == nil && err == nil {
-		err = a.leaseLost(lease)
+		if err = a.leaseLost(lease); outcome != client.AttemptLost && endedItself(ctx, lease) {
+			err = &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("the command ended the lease of %s itself (%s)", lease.Key(), outcome),
+				Hint: "with --require-finish, run exits with 0 if the command completes its item"}
+		}
 	}
 	err = errors.Join(unread, cli.Refused(err))
 	if r != nil {

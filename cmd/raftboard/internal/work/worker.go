@@ -39,6 +39,10 @@ retried, and after its last attempt it is parked: set aside until "raftboard ret
 "raftboard release --retry-after 30s", the item comes back later without using an attempt.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
 
+For one coding agent on each item: raftboard work 'claims/*' --require-finish -- claude -p
+The agent then reads a prompt with the item, and must complete it with bb_finish. Its output is
+only logged, and an exit without a completion fails the attempt.
+
 The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
 items. With --until-empty, work exits with 0 when all items are done or cancelled, and with 4 when
 only parked and stuck items remain. It keeps waiting while the queue is open.
@@ -64,6 +68,16 @@ raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
 			}
+			if !c.Flags().Changed("prompt") {
+				runner.Prompt = runner.RequireFinish && isAgentHost(args[1])
+			}
+			switch {
+			case runner.Prompt && !runner.RequireFinish:
+				return exitcode.Usagef("add --require-finish", "--prompt tells an agent to complete its item itself")
+			case runner.Text && runner.RequireFinish:
+				return exitcode.Usagef("leave out --text", "with --require-finish, the command stores the result itself")
+			}
+			opts.LoopPerItem = runner.RequireFinish || isAgentHost(args[1])
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
 				return err
 			}
@@ -94,6 +108,9 @@ raftboard work 'claims/*' -j 4 --until-empty -- tr a-z A-Z`,
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
+	c.Flags().BoolVar(&runner.RequireFinish, "require-finish", false, requireFinishUsage)
+	c.Flags().BoolVar(&runner.Prompt, "prompt", false,
+		"with --require-finish, put a prompt with the item on stdin (default: if CMD is claude, codex, gemini or opencode)")
 	return c
 }
 
@@ -128,7 +145,13 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 
 	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
 		guard.WatchLoop(lease.Loop().ID())
-		result, err := a.workOn(itemCtx, lease, runner, urls, display)
+		running, stop := commandContext(itemCtx, aborted, lease, opts.TimeLimit)
+		result, err := a.workOn(running, lease, runner, urls, display)
+		stop()
+		if opts.LoopPerItem {
+			context.AfterFunc(lease.Context(), func() { guard.ForgetLoop(lease.Loop().ID()) })
+			lease.EndedElsewhere(aborted) // if it has, the worker sends nothing that the board would refuse
+		}
 		if errors.Is(err, job.ErrNotStarted) || cli.SignalledWithUs(ctx, err) {
 			err = fmt.Errorf("%w: %w", client.ErrStopWork, err)
 		}
@@ -154,6 +177,9 @@ func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runne
 		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
+	if runner.Prompt {
+		input = promptFor(lease, input)
+	}
 	result, err := runner.Run(ctx, input, env, func(line string) { display.say("[" + lease.Key() + "] " + line) })
 	switch {
 	case errors.Is(err, client.ErrItemCancelled), errors.Is(err, client.ErrTimeLimit):

@@ -1,0 +1,52 @@
+package agents
+
+import (
+	"crypto/rand"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/gateway/lease"
+)
+
+// adoptItem returns the lease of the worker that started the agent, or nil if there is none. It then lets the
+// worker's variables win over the flags, because one configuration serves agents with and without a worker, and
+// only the worker's name on the worker's board can use that lease.
+func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
+	text := cli.Getenv("RAFTBOARD_LEASE")
+	if text == "" {
+		return nil, nil
+	}
+	item, err := lease.Parse(text)
+	if err != nil {
+		return nil, exitcode.Usagef("unset RAFTBOARD_LEASE, unless raftboard work or run has set it", "RAFTBOARD_LEASE holds no lease")
+	}
+	identity := []string{"as", "token", "token-file", "cert", "key"}
+	hasCredential := cli.Getenv("RAFTBOARD_TOKEN")+cli.Getenv("RAFTBOARD_TOKEN_FILE")+cli.Getenv("RAFTBOARD_CERT") != ""
+	for _, name := range append(identity, "board", "cacert", "server-name") {
+		f := fs.Lookup(name)
+		_, passed := os.LookupEnv(cli.VariableOf(f))
+		value := cli.Getenv(cli.VariableOf(f))
+		// A host may drop empty variables, and half of one identity does not go with half of another.
+		if value != "" || passed && name != "board" || hasCredential && slices.Contains(identity, name) {
+			if err := f.Value.Set(value); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if list := strings.ReplaceAll(cli.Getenv("RAFTBOARD_ENDPOINTS"), " ", ""); list != "" {
+		a.g.Endpoints = strings.Split(list, ",")
+	}
+	return &item, nil
+}
+
+// sessionName makes a name for one session of a user, such as ann-k3x7q, so that sessions which share a
+// configuration see each other's writes and get their own messages.
+func sessionName(user string) string {
+	const longestName, random = 48, 5
+	return user[:min(len(user), longestName-random-1)] + "-" + strings.ToLower(rand.Text()[:random])
+}

@@ -1,0 +1,97 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/gateway/toolset"
+)
+
+const requireFinishUsage = "fail the attempt unless CMD completes the item itself, with bb_finish or raftboard complete"
+
+// isAgentHost tells whether a command is a coding agent, which takes its standard input for a prompt.
+func isAgentHost(path string) bool {
+	name, _, _ := strings.Cut(filepath.Base(path), ".") // npm installs claude.cmd on Windows
+	return slices.Contains([]string{"claude", "codex", "gemini", "opencode"}, name)
+}
+
+// promptFor is what an agent reads instead of the bare item.
+func promptFor(held *client.Lease, input []byte) []byte {
+	return []byte(toolset.ItemPrompt(lease.Grant{Handle: handleOf(held), Input: input, Attempt: held.Attempt(),
+		Result: &boardpb.Result{Retried: held.Retried(), Needs: held.Needs(), Previous: held.Previous()}}))
+}
+
+func handleOf(held *client.Lease) lease.Handle {
+	loop := held.Loop()
+	return lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
+}
+
+// commandContext ends when a command must be stopped. That is when working ends, unless the command has ended its
+// lease itself: it may then say its last words, until aborted ends or the time limit is over.
+func commandContext(working, aborted context.Context, held *client.Lease, timeLimit time.Duration) (context.Context, context.CancelFunc) {
+	began := time.Now()
+	ctx, stop := context.WithCancelCause(context.WithoutCancel(working))
+	unhook := context.AfterFunc(working, func() {
+		// Only a refused renewal leaves the cause open. Any other loss must not wait for a read.
+		e, cause := held.Ended(), context.Cause(working)
+		if !errors.Is(cause, client.ErrLost) || e.Cause != boardpb.EndedBy_ENDED_BY_UNSPECIFIED || e.Refused != nil || !endedItself(ctx, held) {
+			stop(cause)
+			return
+		}
+		var overdue <-chan time.Time
+		if timeLimit > 0 {
+			overdue = time.After(timeLimit - time.Since(began))
+		}
+		select {
+		case <-overdue:
+			stop(client.ErrTimeLimit)
+		case <-aborted.Done():
+			stop(context.Cause(aborted))
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { unhook(); stop(nil) }
+}
+
+func endedItself(ctx context.Context, held *client.Lease) bool {
+	_, ended := held.EndedElsewhere(ctx)
+	return ended
+}
+
+// requireFinish settles the lease of run --require-finish after the command has exited with exit, which is nil for 0.
+func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease, exit *job.ExitError) error {
+	ended, itself := held.EndedElsewhere(ctx)
+	if !itself {
+		var failure error = &job.UnfinishedError{}
+		if exit != nil {
+			failure = exit
+		}
+		if err := a.finish(f, held, failure); err != nil {
+			return err
+		}
+		ended = client.Attempt{Outcome: client.AttemptFailed, Err: failure}
+	}
+	switch {
+	case ended.Outcome == client.AttemptDone:
+		a.console.Warn("the command completed %s", held.Key())
+		return nil
+	case exit != nil:
+		return &exitcode.Silent{Status: exit.Status}
+	}
+	text := fmt.Sprintf("%s was not completed (%s)", held.Key(), ended.Outcome)
+	if ended.Err != nil {
+		text += ": " + cli.Plain(ended.Err.Error())
+	}
+	return &exitcode.Error{Status: exitcode.State, Msg: text, Hint: a.console.Hint("{why $key}", held.Key())}
+}

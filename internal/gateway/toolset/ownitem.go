@@ -1,0 +1,100 @@
+package toolset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/modeltext"
+)
+
+// nextStep ends the answer to an agent that has ended a lease.
+func (a *Agent) nextStep() string {
+	if a.Item != nil {
+		return "That was your only item, so you can stop."
+	}
+	return "For more work, call bb_claim."
+}
+
+// ownItem answers bb_claim for an agent with an Item. It only reads, because a claim could be granted anew after the lease has ended.
+func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation, error) {
+	h := *a.Item
+	row, err := a.item(ctx, h.Key)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return nil, err
+	}
+	record := row.GetLease()
+	if record.GetState() != boardpb.LeaseState_LEASE_STATE_HELD || record.Generation != h.Generation || record.Loop != h.Loop {
+		return itemIsOver(h, record), nil
+	}
+	if me, err := a.principal(ctx); err != nil {
+		return nil, err
+	} else if me != record.Owner {
+		return foreignItem(h, "belongs to "+record.Owner+", and you are "+me), nil
+	}
+	if slices.ContainsFunc(append(in.Keys, in.Key), func(key string) bool { return key != "" && key != h.Key }) {
+		return nil, badInput("you were started for %s, and can claim nothing else; without key and keys you get that item", h.Key)
+	}
+	g, err := grantOf(ctx, a, record)
+	if err != nil {
+		return nil, err
+	}
+	var omitted string
+	if n := len(record.Needs) - len(g.Result.Needs); n > 0 {
+		omitted = fmt.Sprintf("It needed %d more items; bb_claims with status done lists their results.\n", n)
+	}
+	return ok("claimed %s (generation %d, attempt %d, renewed for you; it is your only item)\nlease: %s\n%s\n%s%s",
+		h.Key, h.Generation, g.Attempt, h, fencedGrant(g, pageBytes), omitted, modeltext.ItemRules)
+}
+
+// grantOf reads what the claim of a held item answered. It lists at most a page of the prerequisites.
+func grantOf(ctx context.Context, a *Agent, record *boardpb.Lease) (lease.Grant, error) {
+	b, h := a.board(), *a.Item
+	item, _, err := b.Get(ctx, h.Key, client.ReadOptions{})
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return lease.Grant{}, err
+	}
+	r := &boardpb.Result{Key: h.Key, Value: item.GetEntry().GetValue(), Version: item.GetEntry().GetVersion(),
+		Previous: record.Previous, Retried: record.Retried}
+	if record.PostedVersion < r.Version {
+		r.PostedVersion = record.PostedVersion
+	}
+	for _, key := range record.Needs[:min(len(record.Needs), pageRows)] {
+		need, err := a.item(ctx, key)
+		if err != nil && !errors.Is(err, client.ErrForbidden) { // a token may reach the item, but not what it needs
+			return lease.Grant{}, err
+		}
+		r.Needs = append(r.Needs, &boardpb.Need{Key: key, ResultRef: need.GetLease().GetResultRef()})
+	}
+	g := lease.Grant{Handle: h, Result: r, Attempt: attemptOf(record)}
+	g.Input, err = b.InputOf(ctx, r)
+	if g.InputGone = errors.Is(err, client.ErrCompacted); g.InputGone {
+		err = nil
+	}
+	return g, err
+}
+
+func itemIsOver(h lease.Handle, record *boardpb.Lease) *client.Observation {
+	i := slices.IndexFunc(record.GetPrevious(), func(p *boardpb.Previous) bool { return p.Generation == h.Generation && p.Loop == h.Loop })
+	if i < 0 {
+		return foreignItem(h, "is unknown on this board")
+	}
+	switch cause := record.Previous[i].EndedBy; cause {
+	case boardpb.EndedBy_ENDED_BY_COMPLETED, boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_RELEASED:
+		return &client.Observation{Outcome: "ok", Text: fmt.Sprintf("No more work for you: you were started for %s alone, and it was %s. You can stop. %s",
+			h.Key, word(cause, "ENDED_BY_"), ifNoWorker)}
+	default:
+		return foreignItem(h, "has ended ("+word(cause, "ENDED_BY_")+")")
+	}
+}
+
+const ifNoWorker = "If no worker started you, ask your user to unset RAFTBOARD_LEASE and to start you again."
+
+func foreignItem(h lease.Handle, what string) *client.Observation {
+	return &client.Observation{Outcome: "no_lease",
+		Text: fmt.Sprintf("no_lease: you were started for %s alone, but that lease %s. Stop this work. %s", h.Key, what, ifNoWorker)}
+}
