@@ -17,7 +17,11 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 	}
 	if b.hasItems() {
 		uses = append(uses, "take work with bb_claim and end it with bb_finish")
-		lines = append(lines, `To take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`)
+		lines = append(lines, `To take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`,
+			"Plan with bb_post and bb_steer. Before you edit a file, call bb_lock.")
+	}
+	if b.has(boardpb.Surface_SURFACE_TRANSCRIPT) {
+		lines = append(lines, `Write to agents, or ask "human", with bb_send.`)
 	}
 	if b.has(boardpb.Surface_SURFACE_KV) {
 		uses = append(uses, "see their plan and findings with bb_view")
@@ -28,6 +32,6 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 	if len(uses) == 0 {
 		uses = append(uses, "work with them through these tools")
 	}
-	lines = append(lines, "The first answer explains the board. If a tool is not loaded, search for it by name.")
+	lines = append(lines, "The first answer explains the board. Heed a last line of News. If a tool is not loaded, search for it by name.")
 	return "Board " + board + " is shared with other agents: " + strings.Join(uses, "; ") + ".\n" + strings.Join(lines, "\n") + "\n" + fenceRule
 }

@@ -61,9 +61,9 @@ func (b layout) steps(face Face, offered []string) []step {
 	keys, files := b.has(boardpb.Surface_SURFACE_KV), b.has(boardpb.Surface_SURFACE_FILE)
 	items := b.hasItems()
 	claims, saves := items && face != GoClient, items && keys && b.ownKey() != ""
-	overview := "`bb_view {}`, "
+	overview, post := "`bb_view {}`, ", "Post work: `bb_post {\"items\":[{\"key\":NEW_ITEM,\"text\":TEXT}]}`; bb_steer changes it"
 	if face == GoClient {
-		overview = ""
+		overview, post = "", "Post work, or a check for others: `bb_write {\"key\":NEW_ITEM,\"content\":TEXT,\"expected_version\":0,\"summary\":TEXT}`"
 	}
 	return []step{
 		{true, "In each shell: `export RAFTBOARD_AS=YOU RAFTBOARD_BOARD={board}; export RAFTBOARD_LOOP=$(raftboard loop open --nonce main --ttl 1h -o name)`", ""},
@@ -80,8 +80,9 @@ func (b layout) steps(face Face, offered []string) []step {
 		{keys && b.ownKey() != "", "Share: `raftboard append KEY TEXT --text`. Cite key@version instead of copying.",
 			"Share: `bb_append {\"key\":KEY,\"content\":TEXT,\"summary\":TEXT}`. Cite key@version instead of copying."},
 		{keys, "If you cannot append: `raftboard set KEY TEXT --text --if-version N` (0 creates)", "If you cannot append: bb_write with the version you read (0 creates)"},
-		{keys && items, "Post work, or a check for others: `raftboard post NEW_ITEM TEXT --text`",
-			"Post work, or a check for others: `bb_write {\"key\":NEW_ITEM,\"content\":TEXT,\"expected_version\":0,\"summary\":TEXT}`"},
+		{keys && items, "Post work, or a check for others: `raftboard post NEW_ITEM TEXT --text`", post},
+		{claims, "", "Before you edit a file, call bb_lock."},
+		{b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && face != GoClient, "", "Ask agents, or \"human\", with bb_send."},
 		{files, "Draft in /shared_memory/NAME: `raftboard files append PATH TEXT`, `raftboard files view PATH`, `raftboard files str-replace PATH OLD NEW`",
 			"Draft together in /shared_memory/NAME: `mem_append {\"path\":PATH,\"text\":TEXT}`, `mem_view {\"path\":PATH}`, mem_str_replace"},
 		{files, "", versionRule},

@@ -70,7 +70,7 @@ func Refusal(call Call, r *boardpb.Result) string {
 func (c Call) advice(r *boardpb.Result) string {
 	lacksTool := false
 	wordTool := func(tool string) string {
-		lacksTool = lacksTool || c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish"}, tool)
+		lacksTool = lacksTool || c.Face == GoClient && slices.Contains([]string{"bb_claim", "bb_claims", "bb_finish", "bb_steer"}, tool)
 		if command, ofFiles := strings.CutPrefix(tool, "mem_"); ofFiles && c.Tool == MemoryTool {
 			return MemoryTool + " (command " + command + ")"
 		}

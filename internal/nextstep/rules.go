@@ -32,6 +32,18 @@ const (
 
 // rules is a constant: the first rule that matches decides the step.
 var rules = []rule{
+	// The tools that plan and steer. A model's other steps would send it to claim work.
+	{after: "conflict", when: both(verb("bb_post"), field("posted")), step: "choose_key",
+		tool: "To change that item, call {bb_steer} with the action edit; for new work, choose a new key and " + again},
+	{after: "not_found undeclared_namespace", when: both(verb("bb_post"), func(r refusal) bool { return !ofBoard(r) }), step: "correct_input",
+		tool: "Correct the key, and " + again},
+	{after: "wrong_state", when: both(verb("bb_steer"), field("held")), step: "look",
+		tool: "To change it anyway, cancel it, edit it and retry it. To tell its holder instead, call {bb_send}"},
+	{after: "wrong_state", when: both(verb("bb_steer"), field("done", boardpb.FieldCancelled)), step: "look",
+		tool: "To send it back to the queue first, call {bb_steer} with the action retry"},
+	{after: "forbidden", when: both(verb("bb_steer", "bb_post"), field("poster", "writer", "orchestrator")), step: "leave_it",
+		tool: "Trying again cannot help. To ask somebody who may, call {bb_send}"},
+
 	// Conflicts.
 	{after: "conflict forbidden", when: field("once"), step: "leave_it",
 		http: "it is written once, so leave it as it is", tool: "Leave it as it is; to see it, call {bb_read}"},
@@ -86,11 +98,14 @@ var rules = []rule{
 
 	// Locks on paths.
 	{after: "not_ready", when: field(boardpb.FieldDeadlock), step: "unlock",
-		http: "give your paths back with POST /locks/release, and then lock all that you need in one request"},
+		http: "give your paths back with POST /locks/release, and then lock all that you need in one request",
+		tool: "Give your paths back with unlock, and then name all that you need when you " + again},
 	{after: "held", when: field("unlock"), step: "leave_it",
-		http: `ask $holder for them with POST /inbox; an orchestrator or operator can end them with "force":true`},
+		http: `ask $holder for them with POST /inbox; an orchestrator or operator can end them with "force":true`,
+		tool: "To ask their holder for them, call {bb_send}"},
 	{after: "held timeout", when: ofPathLock, step: "wait",
-		http: "wait in line with wait_ms, or work on something else first; GET /locks shows who holds what"},
+		http: "wait in line with wait_ms, or work on something else first; GET /locks shows who holds what",
+		tool: "Do not edit these paths. Do other work first, ask the holder with {bb_send}, or " + again + " with wait"},
 	{after: lostLease + " not_holder", when: ofPathLock, step: "lock",
 		http: "stop changing these paths; release what is left of the lock, and take them again with POST /locks"},
 
@@ -156,7 +171,7 @@ var rules = []rule{
 		say:  "{word $key} is one level, and nested items are ready: {claim-next $nested}",
 		tool: "Nested items are ready. To take one, call {bb_claim} with next $nested"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Parked > 0 }, step: "ask_operator",
-		tool: "Tell your user: parked items, and those that need them, wait until somebody unparks them. To see why, call {bb_claims} with status parked"},
+		tool: "Tell your user: parked items, and those that need them, wait until somebody retries them with {bb_steer}. To see why, call {bb_claims} with status parked"},
 	{after: "timeout", when: func(r refusal) bool { return queueStands(r) && r.Counts.Blocked > 0 && r.Counts.Cancelled > 0 }, step: "ask_operator",
 		say:  "an item that needs a cancelled one waits until somebody retries that; {why KEY} shows what a blocked item needs",
 		tool: "Tell your user: an item that needs a cancelled one waits until somebody retries that. To see what blocks each, call {bb_claims} with status blocked"},

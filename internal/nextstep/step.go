@@ -137,7 +137,7 @@ func (c Call) overview(wordTool func(string) string) string {
 		return wordTool("mem_view") + " on /shared_memory"
 	case family == "phase", family == "msg":
 		return wordTool(family + "_read")
-	case c.Verb == "bb_claim", c.Verb == "bb_finish":
+	case slices.Contains([]string{"bb_claim", "bb_finish", "bb_post", "bb_steer", "bb_lock"}, c.Verb):
 		return wordTool("bb_claims")
 	}
 	return wordTool("bb_list")

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"raftboard/client"
@@ -46,7 +47,9 @@ type runToolInput struct {
 func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	agent := &toolset.Agent{Caller: q.who(in.inLoop), Loops: q.loops, Principal: cmp.Or(q.caller.Actor.ActingFor, q.caller.Actor.Principal)}
 	agent.Renew = true // a model cannot send heartbeats
-	seen, err := t.catalog.Call(q.ctx, agent, in.Name, in.Input)
+	seen, err := agent.WithNews(q.ctx, in.Name, in.Input, func(ctx context.Context) (*client.Observation, error) {
+		return t.catalog.Call(ctx, agent, in.Name, in.Input)
+	})
 	if errors.Is(err, client.ErrNeedsLoop) {
 		return nil, needsLoop()
 	}

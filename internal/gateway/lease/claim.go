@@ -164,7 +164,7 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 			c.confirmMs = 0 // the cluster is at feature level 1, or was when the first try arrived
 		case err != nil:
 			return nil, err
-		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED: // an earlier try left the line
+		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try left the line
 			c.key = stepkey.Next(c.key)
 		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
 			c.key, c.after = stepkey.Next(c.key), res.Next
@@ -179,6 +179,7 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 	if c.WaitMs == 0 {
 		return c.ask(ctx)
 	}
+	defer CancelOnInterrupt(ctx, c.board, c.loop, c.key)()
 	for answered := time.Now(); ; {
 		sent := time.Now()
 		try, cancel := context.WithTimeout(ctx, askEvery)

@@ -82,7 +82,7 @@ func TestTheBridgeTellsOfEachLossOnceAndGoesOn(t *testing.T) {
 			lease := h.call("bb_claim", args{"key": "claims/a", "ttl": 6}, granted)
 			lose()
 			time.Sleep(10 * time.Second)
-			h.call("bb_append", args{"key": "facts/a", "content": "x", "summary": "s"}, `facts/a@\d — s\nWarning: you no longer hold claims/a`)
+			h.call("bb_append", args{"key": "facts/a", "content": "x", "summary": "s"}, `facts/a@\d — s\nNews: You no longer hold claims/a`)
 			h.call("bb_finish", args{"lease": lease, "action": "complete"}, `error: (stale_lease|no_lease|lease_expired|reset)`)
 			h.call("bb_claims", nil, `0 ready, 0 held[^\n]*$`)
 		}

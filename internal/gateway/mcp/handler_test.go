@@ -93,7 +93,7 @@ func TestTheServerDescribesTheCallersBoard(t *testing.T) {
 				t.Errorf("%s: %+v", tool.Name, hints)
 			}
 		}
-		if len(list.Tools) != 11 || loaded != 3 || list.CacheScope != "private" || list.TTLMs != 0 {
+		if len(list.Tools) != 16 || loaded != 3 || list.CacheScope != "private" || list.TTLMs != 0 {
 			t.Errorf("%d tools, %d always loaded, cached as %+v", len(list.Tools), loaded, list.Cacheable)
 		}
 

@@ -3,7 +3,6 @@ package mcp
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -25,8 +24,6 @@ const (
 	// shortestPause is between two keepalives, and shortestTry is the least time that one gets.
 	shortestPause = 100 * time.Millisecond
 	shortestTry   = 2 * time.Second
-	// maxLossesNamed bounds the warning in one answer.
-	maxLossesNamed = 20
 )
 
 // keeper renews the loop of a bridge's agent, notices what the agent has lost, and gives the rest back.
@@ -38,10 +35,9 @@ type keeper struct {
 	mu     sync.Mutex
 	loops  map[string]bool // one, and for a moment the one that ended before it
 	held   map[string]grant
-	losses map[string]string // by key: why, until the model has been told
-	due    time.Time         // of the next keepalive
-	active bool              // the loop is shared, and the agent has called a tool
-	joins  bool              // the next keepalive first finds or opens the agent's loop
+	due    time.Time // of the next keepalive
+	active bool      // the loop is shared, and the agent has called a tool
+	joins  bool      // the next keepalive first finds or opens the agent's loop
 }
 
 type grant struct {
@@ -51,7 +47,7 @@ type grant struct {
 
 func newKeeper(agent *toolset.Agent, shared bool) *keeper {
 	return &keeper{agent: agent, shared: shared, wake: make(chan struct{}, 1),
-		loops: map[string]bool{}, held: map[string]grant{}, losses: map[string]string{}}
+		loops: map[string]bool{}, held: map[string]grant{}}
 }
 
 func (k *keeper) Using(loop string) {
@@ -68,7 +64,6 @@ func (k *keeper) Granted(h lease.Handle, duration time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.held[h.Key] = grant{h, duration}
-	delete(k.losses, h.Key)
 	k.renewWithin(duration / 3)
 }
 
@@ -138,26 +133,8 @@ func (k *keeper) ended(e client.Ended) {
 	defer k.mu.Unlock()
 	if g, held := k.held[e.Key]; held && g.Generation == e.Generation {
 		delete(k.held, e.Key)
-		k.losses[e.Key] = strings.ToLower(strings.TrimPrefix(e.Cause.String(), "ENDED_BY_"))
+		k.agent.Listener.Lost(e.Key, e.Generation, strings.ToLower(strings.TrimPrefix(e.Cause.String(), "ENDED_BY_")))
 	}
-}
-
-// takeLosses returns a warning to append to an answer, or "". It names each loss once.
-func (k *keeper) takeLosses() string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	var named []string
-	for _, key := range slices.Sorted(maps.Keys(k.losses)) {
-		if len(named) == maxLossesNamed {
-			named = append(named, fmt.Sprintf("and %d more", len(k.losses)-maxLossesNamed))
-			break
-		}
-		named = append(named, key+" ("+k.losses[key]+")")
-	}
-	if clear(k.losses); len(named) == 0 {
-		return ""
-	}
-	return "\nWarning: you no longer hold " + strings.Join(named, ", ") + ". Stop that work. To see what is still yours, call bb_claims"
 }
 
 // run sends keepalives until ctx ends, three in the time of the shortest lease.
@@ -251,7 +228,7 @@ func (k *keeper) dropLoop(id string) {
 	for key, g := range k.held {
 		if g.Loop == id {
 			delete(k.held, key)
-			k.losses[key] = "your session on the board ended"
+			k.agent.Listener.Lost(key, g.Generation, "your session on the board ended")
 		}
 	}
 }

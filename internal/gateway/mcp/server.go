@@ -37,15 +37,35 @@ func (s *session) in(ctx context.Context) context.Context {
 
 func sessionOf(ctx context.Context) *session { return ctx.Value(sessionKey{}).(*session) }
 
-// call runs a tool, and words every failure for the model.
-func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
+// answer is call for a model, which also hears the news.
+func (s *session) answer(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
+	ctx, cancel := s.during(ctx, name, input)
+	defer cancel()
+	seen, _ := s.agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { // it fails only if this does
+		seen := s.call(ctx, catalog, name, input)
+		if s.keeper != nil && name == "bb_claim" && seen.Outcome == "timeout" {
+			seen.Text += s.keeper.stillHeld(ctx)
+		}
+		return seen, nil
+	})
+	return seen
+}
+
+// during is the context of one call, which also ends with the session.
+func (s *session) during(ctx context.Context, name string, input []byte) (context.Context, context.CancelFunc) {
 	end := s.endCalls
 	if s.endWaits != nil && toolset.Waits(name, input) {
 		end = s.endWaits
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(end, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+// call runs a tool, and words every failure for the model.
+func (s *session) call(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
+	ctx, cancel := s.during(ctx, name, input)
 	defer cancel()
-	defer context.AfterFunc(end, cancel)()
 	seen, err := catalog.Call(ctx, &s.agent, name, input)
 	if err != nil {
 		return toolset.Explain(name, err)
@@ -82,13 +102,7 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 			if s.keeper != nil {
 				s.keeper.called()
 			}
-			seen := s.call(ctx, catalog, t.Name, req.Params.Arguments)
-			if s.keeper != nil && ctx.Err() == nil { // nobody reads the answer to a cancelled call
-				seen.Text += s.keeper.takeLosses()
-				if t.Name == "bb_claim" && seen.Outcome == "timeout" {
-					seen.Text += s.keeper.stillHeld(ctx)
-				}
-			}
+			seen := s.answer(ctx, catalog, t.Name, req.Params.Arguments)
 			s.addGuide(ctx, seen, set)
 			// Some hosts show structured content in place of the text, which would drop the fence.
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil

@@ -19,7 +19,9 @@ type Agent struct {
 	Principal string // "": the cluster is asked when a tool needs it
 	Keeper    Keeper // nil: the model extends its leases itself
 
-	Item *lease.Handle // set if a worker started the agent for this one item; Loop is then the worker's
+	Listener *Listener     // nil: the read positions that the board stores for the principal apply
+	Dir      string        // the agent's working directory, if it is on this machine; "": paths are locked as they are
+	Item     *lease.Handle // the only item of an agent that a worker started; Loop is then the worker's
 }
 
 // Keeper renews an agent's loop, and with it the leases and locks of that loop.
@@ -69,6 +71,7 @@ func (a *Agent) inLoop(ctx context.Context, use func(*client.Loop) error) error 
 type writer interface {
 	Do(context.Context, *boardpb.Command) (*boardpb.Result, error)
 	UseTool(context.Context, string, []byte) (*client.Observation, error)
+	Send(context.Context, client.Letter) (*boardpb.Result, error)
 }
 
 // write runs one command under the caller's idempotency key, in the agent's loop if it can have one.
@@ -102,6 +105,7 @@ func (a *Agent) granted(h lease.Handle, r *boardpb.Result) string {
 	if a.Keeper == nil {
 		return "ends in " + span(r.ExpiresInMs) + " unless you extend it"
 	}
+	a.Listener.regained(h.Key, h.Generation)
 	a.Keeper.Granted(h, time.Duration(r.DurationMs)*time.Millisecond)
 	return keptAlive
 }

@@ -1,6 +1,7 @@
 package toolset_test
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -39,6 +40,7 @@ func must[T any](value T, err error) T {
 type model struct {
 	t       *testing.T
 	catalog *toolset.Catalog
+	dial    func(name string) *client.Client
 	toolset.Agent
 }
 
@@ -46,19 +48,26 @@ type model struct {
 func run(t *testing.T, test func(t *testing.T, ann, bob *model)) {
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		catalog, loops := toolset.NewCatalog(), &lease.Loops{}
-		test(t, &model{t, catalog, toolset.Agent{Loops: loops, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}},
-			&model{t, catalog, toolset.Agent{Loops: loops, Caller: lease.Caller{Client: c.Dial("bob")}}})
+		test(t, &model{t, catalog, c.Dial, toolset.Agent{Loops: loops, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}},
+			&model{t, catalog, c.Dial, toolset.Agent{Loops: loops, Caller: lease.Caller{Client: c.Dial("bob")}}})
 	})
+}
+
+func (m *model) answer(name, input string) *client.Observation {
+	seen, err := m.WithNews(m.t.Context(), name, []byte(input), func(ctx context.Context) (*client.Observation, error) {
+		return m.catalog.Call(ctx, &m.Agent, name, []byte(input))
+	})
+	if err != nil {
+		return toolset.Explain(name, err)
+	}
+	return seen
 }
 
 // call runs "TOOL INPUT", checks the rules for every answer, and returns the last group that want matched.
 func (m *model) call(outcome, want, format string, args ...any) string {
 	m.t.Helper()
 	name, input, _ := strings.Cut(fmt.Sprintf(format, args...), " ")
-	seen, err := m.catalog.Call(m.t.Context(), &m.Agent, name, []byte(input))
-	if err != nil {
-		seen = toolset.Explain(name, err)
-	}
+	seen := m.answer(name, input)
 	m.t.Logf("%s %.200s\n%.900s", name, input, seen.Text)
 	if len(seen.Text) > modeltext.MaxAnswer || len(opensFence.FindAllString(seen.Text, -1)) != len(fenced.FindAllString(seen.Text, -1)) {
 		m.t.Errorf("the answer has %d bytes, or an open fence", len(seen.Text))

@@ -34,7 +34,8 @@ type Catalog struct{ tools []Tool }
 func NewCatalog() *Catalog {
 	return &Catalog{slices.Concat(clientTools(tooldef.All(MaxWait)),
 		on(boardpb.Surface_SURFACE_KV, viewTool()),
-		on(boardpb.Surface_SURFACE_LEASE, claimTool(), finishTool(), claimsTool()),
+		on(boardpb.Surface_SURFACE_LEASE, claimTool(), finishTool(), claimsTool(), postTool(), steerTool(), lockTool()),
+		on(boardpb.Surface_SURFACE_TRANSCRIPT, sendTool(), inboxTool()),
 		optional(phases, on(boardpb.Surface_SURFACE_PHASE, phaseTools()...)),
 		optional(supervisor, on(boardpb.Surface_SURFACE_PHASE, supervisorTools()...)),
 		optional(transcript, on(boardpb.Surface_SURFACE_TRANSCRIPT, transcriptTools()...)),

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
+	"raftboard/fsm/state"
 	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/modeltext"
 )
 
 func toolsOf(t *testing.T, names string) []toolset.Tool {
@@ -18,10 +21,13 @@ func toolsOf(t *testing.T, names string) []toolset.Tool {
 
 func TestTheDefaultToolsFitTheirBudget(t *testing.T) {
 	tools := toolsOf(t, "")
-	tokens := len(must(json.Marshal(tools)))/4 + 1 // counted as a view counts them
-	t.Logf("%d tools take %d tokens", len(tools), tokens)
-	if len(tools) != 16 || tokens > 3000 {
-		t.Error("want 16 tools within 3,000 tokens")
+	size := len(modeltext.Instructions(strings.Repeat("b", 64), strings.Repeat("n", 64), state.DefaultSettings()))
+	for _, tool := range tools {
+		size += len(tool.Name) + len(tool.Description) + len(tool.InputSchema)
+	}
+	t.Logf("%d tools and the instructions take %d bytes", len(tools), size)
+	if len(tools) != 21 || size > 15_000 {
+		t.Error("want 21 tools within 15,000 bytes")
 	}
 }
 

@@ -16,18 +16,28 @@ import (
 )
 
 func claimsTool() Tool {
-	return define("bb_claims", Reads, "Count the work items, and list those of one status (default: held and ready). It shows your own leases again.",
+	return define("bb_claims", Reads, "Count the work items, and list those of one status (default: held and ready). It shows your own leases again, "+
+		"who else is here, and locked paths. With wait, it waits until the items have ended, and shows their results.",
 		0, []param{
 			{"pattern", aString, ""},
 			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done", "cancelled"), ""},
 			{"after", aString, ""},
+			{"keys", aList, "instead of a pattern"},
+			{"wait", aWait, ""},
 		}, listClaims)
 }
 
-type claimsInput struct{ Pattern, Status, After string }
+type claimsInput struct {
+	Pattern, Status, After string
+	Keys                   []string
+	Wait                   seconds
+}
 
 func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
-	b := a.board()
+	if len(in.Keys) > 0 || in.Wait > 0 {
+		return showOutcomes(ctx, a, in)
+	}
+	b, overview := a.board(), in.Status == "" && in.After == ""
 	queue, _, err := b.Queue(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{})
 	if in.Pattern == "" && client.CodeOf(err) == boardpb.Code_CODE_FORBIDDEN {
 		return nil, badInput("you cannot read all of this board, so pattern must name the items that you work on")
@@ -58,6 +68,13 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	}
 	if len(items) > 0 {
 		out.add("%s", modeltext.Fence(items.String()))
+	}
+	if overview {
+		team, err := a.describeTeam(ctx)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, team...)
 	}
 	return ok("%s", append(out, after...))
 }

@@ -33,6 +33,11 @@ func useClientTool(ctx context.Context, a *Agent, d tooldef.Def, input []byte) (
 		}
 	}
 	err = a.write(ctx, func(ctx context.Context, w writer) (err error) {
+		if loop, inLoop := w.(*client.Loop); inLoop {
+			var stop func()
+			ctx, stop = a.EndingOnNews(ctx, loop)
+			defer stop()
+		}
 		seen, err = w.UseTool(ctx, name, input)
 		return err
 	})

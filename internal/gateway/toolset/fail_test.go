@@ -52,7 +52,7 @@ func atLevels(t *testing.T, test func(t *testing.T, ann *model)) {
 	for _, level := range []uint32{2, 3} {
 		opts := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = level }}
 		gatewaytest.Run(t, opts, func(t *testing.T, c *gatewaytest.Cluster) {
-			test(t, &model{t, toolset.NewCatalog(), toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}})
+			test(t, &model{t, toolset.NewCatalog(), c.Dial, toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}})
 		})
 	}
 }

@@ -11,15 +11,24 @@ import (
 	"raftboard/internal/modeltext"
 )
 
-// useTool runs a model's call. The client's own tools bypass the catalog, which would cut their waits short.
+// useTool runs a model's call, and adds the news to the answer.
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
+	agent := &toolset.Agent{Loops: &lease.Loops{}, Dir: ".", Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
+	return agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { return a.runTool(ctx, agent, name, input) })
+}
+
+// runTool lets the client's own tools bypass the catalog, which would cut their waits short.
+func (a *app) runTool(ctx context.Context, agent *toolset.Agent, name string, input []byte) (*client.Observation, error) {
 	if !slices.ContainsFunc(append(client.Tools(), client.MemoryTools()...), func(t client.Tool) bool { return t.Name == name }) {
-		agent := &toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
 		return toolset.NewCatalog().Call(ctx, agent, name, input)
 	}
-	use := b.UseTool
+	use := agent.Bound.UseTool
 	if a.g.Loop != "" {
-		use = b.AttachLoop(a.g.Loop).UseTool
+		loop := agent.Bound.AttachLoop(a.g.Loop)
+		var stop func()
+		ctx, stop = agent.EndingOnNews(ctx, loop)
+		defer stop()
+		use = loop.UseTool
 	}
 	seen, err := use(modeltext.WithFace(ctx, modeltext.Tools), name, input)
 	if errors.Is(err, client.ErrNeedsLoop) { // hosts rely on exit code 0 whenever there is a text for the model

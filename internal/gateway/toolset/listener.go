@@ -1,0 +1,128 @@
+package toolset
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"raftboard/client"
+	wirepb "raftboard/transport/pb"
+)
+
+// maxToldLosses bounds the losses that a Listener remembers. Both reports of a loss come within seconds.
+const maxToldLosses = 4096
+
+// Listener remembers what one live session has been told. The board stores one pair of read positions for each name,
+// so without a Listener, only the first of several sessions that share a name hears of something.
+// The zero value is ready for use, and starts from the stored positions.
+type Listener struct {
+	mu          sync.Mutex
+	incarnation string  // of the board to which the positions belong
+	rev         *uint64 // of the news; nil: not known yet
+	message     *uint64 // of the inbox; likewise
+	untold      map[leaseID]string
+	told        map[leaseID]bool
+}
+
+type leaseID struct {
+	key        string
+	generation uint64
+}
+
+// A loss is a lease or a lock that ended without the agent's doing.
+type loss struct {
+	leaseID
+	why string
+}
+
+// Lost adds a loss to the next line of news. It is for those that the board may be unable to report, because the loop
+// has ended or the nodes are older. If the board reports it too, the model hears of it once.
+func (l *Listener) Lost(key string, generation uint64, why string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.note(leaseID{key, generation}, why)
+}
+
+func (l *Listener) note(id leaseID, why string) {
+	if l.untold == nil {
+		l.untold = map[leaseID]string{}
+	}
+	if !l.told[id] {
+		l.untold[id] = why
+	}
+}
+
+// regained drops the losses of a key that the agent holds again, because they would tell it to stop its new work.
+func (l *Listener) regained(key string, generation uint64) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.untold, func(id leaseID, _ string) bool { return id.key == key })
+	delete(l.told, leaseID{key, generation}) // a board that was made anew counts generations from 1 again
+}
+
+// positions is nil for both if the board's stored ones apply.
+func (l *Listener) positions() (rev, message *uint64) {
+	if l == nil {
+		return nil, nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rev, l.message
+}
+
+// advance moves behind an answer that was read from the position from. It reports false if the answer must be read
+// again, because a concurrent call has told some of it, or the board was made anew.
+func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Read, incarnation string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	anew := l.incarnation != "" && l.incarnation != incarnation
+	if l.incarnation = incarnation; anew {
+		l.rev, l.message = nil, nil
+		return false
+	}
+	if answer.Fresh && l.rev != from {
+		return false
+	}
+	if l.rev == nil || *l.rev < at.Rev {
+		l.rev = new(at.Rev)
+	}
+	l.message = cmp.Or(l.message, new(answer.AfterMessage))
+	return true
+}
+
+// readThrough moves the position of the inbox.
+func (l *Listener) readThrough(message uint64) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.message == nil || *l.message < message {
+		l.message = &message
+	}
+}
+
+// takeLosses returns those of the board's losses and its own that the model has not heard of, by key.
+func (l *Listener) takeLosses(reported []loss) (losses []loss) {
+	if l == nil {
+		return reported
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, one := range reported {
+		l.note(one.leaseID, one.why)
+	}
+	if l.told == nil || len(l.told) > maxToldLosses {
+		l.told = map[leaseID]bool{}
+	}
+	for id, why := range l.untold {
+		losses, l.told[id] = append(losses, loss{id, why}), true
+	}
+	clear(l.untold)
+	slices.SortFunc(losses, func(a, b loss) int { return cmp.Compare(a.key, b.key) })
+	return losses
+}

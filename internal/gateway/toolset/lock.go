@@ -1,0 +1,155 @@
+package toolset
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/workpath"
+)
+
+func lockTool() Tool {
+	return define("bb_lock", Adds, "Lock files or directories of the repository before you edit them, so that other agents keep off. "+
+		"Name all in one call. A lock ends with your item, or when you unlock it.",
+		1, []param{{"paths", aList, ""}, {"wait", aWait, ""}, {"unlock", aFlag, ""}, {"lease", aString, "of the item that it is for"}}, lockPaths)
+}
+
+type lockInput struct {
+	Paths  []string
+	Wait   seconds
+	Unlock bool
+	Lease  string
+}
+
+func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation, error) {
+	paths, err := a.boardPaths(in)
+	if err != nil {
+		return nil, err
+	}
+	item := a.Item
+	if in.Lease != "" {
+		h, err := lease.Parse(in.Lease)
+		if err != nil {
+			return nil, badInput("this is not a lease, or it was not copied exactly; bb_claims shows yours")
+		}
+		item = &h
+	}
+	if item == nil && !a.hasLoop() {
+		return nil, badInput("a lock needs a holder, so give the lease of your item. To lock without an item, your user must name you: " +
+			"with the header Raftboard-Agent, or with a loop")
+	}
+	if in.Unlock {
+		return unlockPaths(ctx, a, paths, item)
+	}
+	if item == nil {
+		if item, err = a.onlyItem(ctx); err != nil {
+			return nil, err
+		}
+	}
+	req := lease.LockRequest{Paths: paths, WaitMs: in.Wait.wait().Milliseconds(), For: item}
+	if item == nil && a.Keeper == nil {
+		req.TTLMs = unattendedTTL.orDefault()
+	}
+	grant, res, err := a.Loops.Lock(ctx, a.Caller, req)
+	if err == nil && grant == nil && len(res.Locks) > 0 {
+		res.Reason = describeLocks(res.Locks).String() // the refusal fences it
+	}
+	if _, err := accepted(res, err); err != nil {
+		return nil, err
+	}
+	out := lines{"locked " + counted(uint64(len(res.Locks)), "path") + a.keepLocks(grant, res.Locks, item)}
+	if again := slices.DeleteFunc(slices.Clone(res.Locks), func(l *boardpb.PathLock) bool { return !l.Renewed }); len(again) > 0 {
+		out.add("You already held %d of them.", len(again))
+	}
+	if a.Dir == "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path, "/") }) {
+		out.add("This server takes paths as they are, and other agents name them relative to the repository's top. To keep those off, call bb_lock that way.")
+	}
+	return ok("%s", out)
+}
+
+// boardPaths spells the paths as other checkouts do, if the agent's files are on this machine.
+func (a *Agent) boardPaths(in lockInput) (paths []string, err error) {
+	if len(in.Paths) == 0 || slices.Contains(in.Paths, "") {
+		return nil, badInput(`paths must name files or directories; "." is the whole working directory`)
+	}
+	for _, path := range in.Paths {
+		if strings.Contains(path, "*") && !in.Unlock && !a.hasFile(path) {
+			return nil, badInput("a path takes no wildcards, so name the directory, which covers all below it")
+		}
+		if a.Dir != "" {
+			path = workpath.Resolve(a.Dir, path)
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
+func (a *Agent) hasFile(path string) bool {
+	if a.Dir == "" {
+		return false
+	}
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(a.Dir, path)
+	}
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// onlyItem is the item that the agent's loop holds, or nil if it holds none or several.
+func (a *Agent) onlyItem(ctx context.Context) (item *lease.Handle, err error) {
+	err = a.inLoop(ctx, func(loop *client.Loop) error {
+		status, _, err := loop.Board().LoopStatus(ctx, loop.ID(), client.ReadOptions{})
+		// Only the keys of phases and locks have a colon.
+		if items := slices.DeleteFunc(status.GetLeases(), func(l *boardpb.Lease) bool { return strings.Contains(l.Key, ":") }); len(items) == 1 {
+			item = new(lease.HandleOf(loop.Board(), items[0]))
+		}
+		return err
+	})
+	return item, err
+}
+
+// keepLocks hands a grant to the keeper, and tells the model when it ends.
+func (a *Agent) keepLocks(grant *lease.LockHandle, locks []*boardpb.PathLock, item *lease.Handle) string {
+	if item != nil {
+		return fmt.Sprintf(" until your claim of %s ends. To give them back earlier, call bb_lock with unlock.", item.Key)
+	}
+	if a.Keeper == nil {
+		return " for " + span(locks[0].ExpiresInMs) + "; locking again renews that. When you are done, call bb_lock with unlock."
+	}
+	for _, l := range locks {
+		a.granted(lease.Handle{Incarnation: grant.Incarnation, Loop: l.Loop, Key: boardpb.LockKey(l.Path), Generation: l.Generation},
+			&boardpb.Result{DurationMs: l.DurationMs})
+	}
+	return ", renewed for you while this session lasts. When you are done, call bb_lock with unlock."
+}
+
+func unlockPaths(ctx context.Context, a *Agent, paths []string, item *lease.Handle) (*client.Observation, error) {
+	cmd := &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: &boardpb.UnlockPaths{Paths: paths}}}
+	var res *boardpb.Result
+	var err error
+	if item != nil {
+		res, err = accepted(a.Loops.Do(ctx, a.Caller, *item, cmd))
+	} else {
+		res, err = a.do(ctx, cmd)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range paths {
+		a.finished(boardpb.LockKey(path), 0)
+	}
+	switch n := res.GetTally(); {
+	case n.GetChanged() > 0:
+		return ok("unlocked %s", counted(n.Changed, "path"))
+	case n.GetForbidden() > 0:
+		return nil, &client.Error{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_HELD, Field: "unlock",
+			Message: "nothing was unlocked, because the locks there are not yours", Reason: describeLocks(res.Locks).String()}}
+	}
+	return ok("You held no lock on or below these paths, so nothing was unlocked. To see the locks, call bb_claims.")
+}

@@ -1,0 +1,209 @@
+package toolset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fence"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+const anInteger = `{"type":"integer","minimum":0}`
+
+const (
+	// inboxRows is the most messages in one answer.
+	inboxRows = 20
+	// mostAgents is the most rows that one read of who is there returns.
+	mostAgents = 1000
+)
+
+func sendTool() Tool {
+	return define("bb_send", Adds, `Send a message to agents by name, or ask a person with to ["human"]. With wait, it returns the answer. `+
+		"Everybody can read it.",
+		1, []param{{"text", aString, ""}, {"to", aList, ""}, {"reply_to", anInteger, "a message's number"}, {"wait", aWait, ""}}, sendMessage)
+}
+
+func inboxTool() Tool {
+	return define("bb_inbox", Reads, "Read your new messages, or wait for one, such as an answer.",
+		0, []param{{"wait", aWait, ""}, {"from_byte", anInteger, "to go on in a long message"}}, readInbox)
+}
+
+type sendInput struct {
+	Text    string
+	To      []string
+	ReplyTo float64 `json:"reply_to"`
+	Wait    seconds
+}
+
+func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observation, error) {
+	if len(in.To) == 0 && in.ReplyTo <= 0 {
+		return nil, badInput("the message is for nobody: give to, or reply_to; bb_claims shows who is here")
+	}
+	for i, name := range in.To {
+		in.To[i] = strings.TrimPrefix(name, "@")
+	}
+	var res *boardpb.Result
+	err := a.write(ctx, func(ctx context.Context, w writer) (err error) {
+		res, err = w.Send(ctx, client.Letter{To: in.To, Text: in.Text, ReplyTo: uint64(max(in.ReplyTo, 0))})
+		return err
+	})
+	if _, err := accepted(res, err); err != nil {
+		return nil, err
+	}
+	seen := &client.Observation{Outcome: "ok", Ref: res.Key, Version: res.Version}
+	out := lines{fmt.Sprintf("sent message %d", res.Version)}
+	if absent := a.absent(ctx, in.To); len(absent) > 0 {
+		out.add("Nobody called %s is here now, so the message waits in that inbox. To see who is here, call bb_claims.", strings.Join(absent, " or "))
+	}
+	if in.Wait > 0 {
+		out = append(out, a.awaitAnswers(ctx, res.Version, in.Wait.wait())...)
+	} else if slices.Contains(in.To, client.Human) {
+		out.add("To wait for the answer, call bb_inbox with wait.")
+	}
+	seen.Text = out.String()
+	return seen, nil
+}
+
+// absent lists the names that are certainly not on the board now, because the board accepts a mistyped one.
+func (a *Agent) absent(ctx context.Context, names []string) []string {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == client.Human })
+	if len(names) == 0 {
+		return nil
+	}
+	who, _, err := a.board().Who(ctx, mostAgents, client.ReadOptions{})
+	if err != nil || who.Total > uint64(len(who.Rows)) {
+		return nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return slices.ContainsFunc(who.Rows, func(row *wirepb.WhoRow) bool { return row.Name == name && row.Status != "gone" })
+	})
+}
+
+// awaitAnswers cannot fail, because the message was sent, and a model would send it again after a refusal.
+func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Duration) lines {
+	loop := a.loopID(ctx)
+	answers, err := a.awaitInbox(ctx, client.InboxOptions{AnswersTo: message, Wait: wait, Limit: inboxRows, Loop: loop})
+	if err != nil || len(answers.Rows) == 0 {
+		return lines{"No answer has come yet. Do not send it again: to go on waiting, call bb_inbox with wait."}
+	}
+	text, whole := describeInbox(answers.Rows, 0)
+	if whole == 0 {
+		return lines{"The answer has come, and is long. To read it, call bb_inbox."}
+	}
+	// The inbox has one read position, so the answers stay unread if other messages came before them.
+	_, after := a.Listener.positions()
+	unread, _, _ := a.board().Inbox(ctx, client.InboxOptions{After: after, Limit: inboxRows, Loop: loop})
+	var through uint64
+	for i, row := range unread.GetRows() {
+		if i == whole || row.Message.Sequence != answers.Rows[i].Message.Sequence {
+			break
+		}
+		through = row.Message.Sequence
+	}
+	if through > 0 {
+		_ = a.markRead(ctx, through) // if it fails, the inbox repeats them
+	}
+	return lines{"It was answered:", modeltext.Fence(text)}
+}
+
+// awaitInbox reads an inbox, and waits for a message until the time is up or there is other news.
+func (a *Agent) awaitInbox(ctx context.Context, opts client.InboxOptions) (*wirepb.InboxAnswer, error) {
+	waiting, cancel := untilNews(ctx)
+	defer cancel()
+	page, _, err := a.board().Inbox(waiting, opts)
+	if err != nil && newsCame(ctx) { // the news may be this very message
+		opts.Wait = 0
+		page, _, err = a.board().Inbox(ctx, opts)
+	}
+	return page, err
+}
+
+// markRead moves the session's position, and that of its name on the board.
+func (a *Agent) markRead(ctx context.Context, through uint64) error {
+	a.Listener.readThrough(through)
+	_, err := a.board().MarkRead(ctx, through, 0)
+	if a.Listener != nil {
+		return nil
+	}
+	return err
+}
+
+type inboxInput struct {
+	Wait     seconds
+	FromByte float64 `json:"from_byte"`
+}
+
+func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observation, error) {
+	_, after := a.Listener.positions()
+	page, err := a.awaitInbox(ctx, client.InboxOptions{After: after, Wait: in.Wait.wait(), Limit: inboxRows, Loop: a.loopID(ctx)})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(page.Rows) == 0 && in.Wait > 0:
+		return &client.Observation{Outcome: "timeout", Text: "timeout: no message has come. To go on waiting, call bb_inbox again with wait"}, nil
+	case len(page.Rows) == 0:
+		return ok("You have no new messages. To wait for one, call bb_inbox with wait.")
+	}
+	from := int(min(max(in.FromByte, 0), float64(len(page.Rows[0].Message.Content))))
+	text, whole := describeInbox(page.Rows, from)
+	if whole == 0 {
+		m := page.Rows[0].Message
+		end := runeStart(m.Content, from+messageBytes/escapedSize)
+		return ok("%s\nThis message is long. For the rest, call bb_inbox with from_byte %d",
+			modeltext.Fence(describeMessage(m, m.Content[runeStart(m.Content, from):end])), end)
+	}
+	out := lines{modeltext.Fence(text), "To answer, call bb_send with reply_to."}
+	switch err := a.markRead(ctx, page.Rows[whole-1].Message.Sequence); {
+	case errors.Is(err, client.ErrNotActive):
+		return nil, err
+	case err != nil:
+		out.add("The board did not mark these as read, so they will come again.")
+	}
+	if more := uint64(len(page.Rows)-whole) + uint64(page.More); more > 0 {
+		out.add("For %s, call bb_inbox again.", counted(more, "more message"))
+	}
+	return ok("%s", out)
+}
+
+const (
+	// messageBytes bounds the messages of one answer, as the model gets them.
+	messageBytes = 24 << 10
+	// escapedSize is the most bytes that one byte of a message takes in a fence.
+	escapedSize = 6
+)
+
+// describeInbox shows as many whole messages as fit into an answer, the first from a byte on.
+func describeInbox(rows []*wirepb.ProjectRow, from int) (text string, whole int) {
+	var out lines
+	room := messageBytes
+	for _, row := range rows {
+		content := row.Message.Content[runeStart(row.Message.Content, from):]
+		if from = 0; row.ArchivedBy > 0 {
+			content = "(its text was archived)"
+		}
+		one := describeMessage(row.Message, content)
+		if room -= len(fence.Lines(one)); room < 0 && (len(out) > 0 || len(content) > messageBytes/escapedSize) {
+			break
+		}
+		out = append(out, one)
+	}
+	return out.String(), len(out)
+}
+
+func describeMessage(m *boardpb.Message, content string) string {
+	head := fmt.Sprintf("- message %d from %s", m.Sequence, m.Author.GetId())
+	if m.Author.GetKind() == boardpb.AuthorKind_AUTHOR_KIND_PERSON {
+		head += " (a person)"
+	}
+	if m.Parent > 0 {
+		head += fmt.Sprintf(", in reply to %d", m.Parent)
+	}
+	return head + ":\n" + indent(content)
+}

@@ -1,0 +1,198 @@
+package toolset
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/gateway/lease"
+	wirepb "raftboard/transport/pb"
+)
+
+// newsWithin is the longest that the news delays an answer. What it misses comes with the next one.
+const newsWithin = 2 * time.Second
+
+// WithNews runs a model's call of a tool, and ends the answer with the line of news. If the call waits, fresh news
+// ends the wait. Every face that hands answers to a model wraps its calls in this.
+func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
+	call func(context.Context) (*client.Observation, error)) (*client.Observation, error) {
+	callCtx, stop := ctx, func() {}
+	if endsOnNews(name, input) {
+		callCtx, stop = a.interruptOnNews(ctx)
+	}
+	seen, err := call(callCtx)
+	stop()
+	if err != nil || ctx.Err() != nil { // no model reads this answer
+		return seen, err
+	}
+	if seen.Outcome == "cancelled" && lease.Interrupt(callCtx) != nil {
+		seen = &client.Observation{Outcome: "timeout", Text: "timeout: news ended the wait, and nothing else has come. " +
+			"To go on waiting, call " + name + " again"}
+	}
+	if line := a.News(ctx); line != "" {
+		seen.Text += "\n" + line
+	}
+	return seen, nil
+}
+
+// endsOnNews leaves out bb_lock, whose agent would lose its place in the line. The board ends that wait if the item is lost.
+func endsOnNews(name string, input []byte) bool {
+	switch name {
+	case "bb_claim", "bb_claims", "bb_inbox", "bb_send", "mem_wait", "swarm_wait", "shared_memory":
+		return Waits(name, input)
+	}
+	return false
+}
+
+// News returns one line that tells the agent what it should hear of, or "". Apart from unread messages, it tells each
+// piece once. The line holds counts, keys and names, and no text of another agent, so it needs no fence.
+// If the board cannot be read, the news waits for the next call.
+func (a *Agent) News(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(client.WithIdempotencyKey(ctx, ""), newsWithin)
+	defer cancel()
+	answer := a.takeNews(ctx)
+	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
+}
+
+// takeNews reads the news and moves the positions behind it. It returns nil if the read fails.
+func (a *Agent) takeNews(ctx context.Context) *wirepb.NewsAnswer {
+	for {
+		b, opts := a.board(), a.newsOptions(ctx)
+		answer, at, err := b.News(ctx, opts)
+		if err != nil {
+			return nil
+		}
+		if a.Listener != nil && !a.Listener.advance(opts.AfterRev, answer, at, b.Incarnation()) {
+			continue
+		}
+		if !answer.Fresh {
+			return answer
+		}
+		switch _, err := b.MarkRead(ctx, 0, at.Rev); {
+		case a.Listener != nil: // it has moved all the same
+		case errors.Is(err, client.ErrNotActive):
+			return nil
+		case keepsNoPosition(err): // every answer would repeat these for ever
+			return &wirepb.NewsAnswer{Unread: answer.Unread, Senders: answer.Senders, Lost: answer.Lost}
+		}
+		return answer
+	}
+}
+
+// keepsNoPosition reports that the board will never store read positions for this caller.
+func keepsNoPosition(err error) bool {
+	return errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrStopping) || errors.Is(err, client.ErrWrongMode)
+}
+
+func (a *Agent) newsOptions(ctx context.Context) (opts client.NewsOptions) {
+	opts.AfterRev, opts.AfterMessage = a.Listener.positions()
+	opts.Loop = a.loopID(ctx)
+	return opts
+}
+
+// loopID is the agent's loop, or "" if it can have none. It opens the loop if need be, so that others see who is there.
+func (a *Agent) loopID(ctx context.Context) (id string) {
+	if a.hasLoop() {
+		reader := *a
+		reader.Renew = false // which would cost every read a commit
+		_ = reader.inLoop(ctx, func(loop *client.Loop) error {
+			id = loop.ID()
+			return nil
+		})
+	}
+	return id
+}
+
+// stillLost leaves out the keys that the loop has taken again since, because the model must not stop its new work.
+func (a *Agent) stillLost(ctx context.Context, ended []*boardpb.Ended) (losses []loss) {
+	if len(ended) == 0 {
+		return nil
+	}
+	held := map[string]uint64{}
+	status, _, _ := a.board().LoopStatus(ctx, a.loopID(ctx), client.ReadOptions{}) // without it, every loss is told
+	for _, l := range status.GetLeases() {
+		held[l.Key] = l.Generation
+	}
+	for _, e := range ended {
+		if held[e.Key] <= e.Generation {
+			losses = append(losses, loss{leaseID{e.Key, e.Generation}, word(e.Cause, "ENDED_BY_")})
+		}
+	}
+	return losses
+}
+
+// interruptOnNews returns a context with the signal of lease.WithInterrupt. A node holds the read, so an idle agent costs nothing.
+func (a *Agent) interruptOnNews(ctx context.Context) (_ context.Context, stop func()) {
+	signal := make(chan struct{})
+	listening, cancel := context.WithCancel(client.WithIdempotencyKey(ctx, ""))
+	opts := a.newsOptions(listening)
+	opts.Wait = client.MaxNewsWait
+	var listener sync.WaitGroup
+	listener.Go(func() {
+		if a.awaitNews(listening, opts) {
+			close(signal)
+		}
+	})
+	return lease.WithInterrupt(ctx, signal), func() { cancel(); listener.Wait() }
+}
+
+// awaitNews reports whether fresh news came before ctx ended.
+func (a *Agent) awaitNews(ctx context.Context, opts client.NewsOptions) bool {
+	b := a.board()
+	answer, _, err := b.News(ctx, opts)
+	for ; passes(err); answer, _, err = b.News(ctx, opts) {
+		if !pause(ctx, time.Second) {
+			return false
+		}
+	}
+	if answer.GetFresh() && a.Listener == nil {
+		// If the board stores no position for this caller, the same news would end each of its waits at once.
+		_, err = b.MarkRead(ctx, 0, max(answer.AfterRev, 1))
+	}
+	return answer.GetFresh() && err == nil
+}
+
+// passes reports a failure after which a wait should ask again.
+func passes(err error) bool {
+	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
+}
+
+// pause reports false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool { return concurrent.Sleep(ctx, d) == nil }
+
+// untilNews is the context for a read that waits. It ends when fresh news comes.
+func untilNews(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-lease.Interrupt(ctx):
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+func newsCame(ctx context.Context) bool { return concurrent.Closed(lease.Interrupt(ctx)) }
+
+// EndingOnNews prepares a call of mem_wait in a loop, so that fresh news ends it. The call must use the returned
+// context, which has its idempotency key, and stop must follow it.
+func (a *Agent) EndingOnNews(ctx context.Context, loop *client.Loop) (_ context.Context, stop func()) {
+	if lease.Interrupt(ctx) == nil {
+		return ctx, func() {}
+	}
+	key, release := a.Key, func() {}
+	if key == "" {
+		key, release = a.Client.ReserveKey()
+	}
+	answered := lease.CancelOnInterrupt(ctx, loop.Board(), loop.ID(), key)
+	return client.WithIdempotencyKey(ctx, key), func() {
+		if answered(); ctx.Err() == nil { // otherwise the client still uses the key to withdraw the wait
+			release()
+		}
+	}
+}

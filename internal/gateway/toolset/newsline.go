@@ -1,0 +1,91 @@
+package toolset
+
+import (
+	"fmt"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// maxNewsBytes bounds the line of news, so that an answer with it stays below what hosts cut.
+const maxNewsBytes = 1024
+
+// newsLine words the news with as many keys as fit. answer may be nil.
+func newsLine(answer *wirepb.NewsAnswer, losses []loss) string {
+	for named := namedItems; ; named-- {
+		if line := wordNews(answer, losses, named); len(line) <= maxNewsBytes || named == 0 {
+			return line
+		}
+	}
+}
+
+// wordNews puts the most urgent first, and names at most so many keys of each kind.
+func wordNews(answer *wirepb.NewsAnswer, losses []loss, named int) string {
+	sentences := describeLosses(losses, named)
+	if n := answer.GetUnread(); n > 0 {
+		sentences.add("You have %s from %s: call bb_inbox.", counted(uint64(n), "unread message"), strings.Join(answer.Senders, ", "))
+	}
+	var back, plan []string
+	for _, item := range answer.GetSentBack() {
+		back = append(back, item.Key+" by "+item.By)
+	}
+	if len(back) > 0 {
+		sentences.add("Your result was sent back: %s. To read the note and redo it, call bb_claim with the key.",
+			someOf(back, named, uint64(answer.MoreSentBack)))
+	}
+	for _, change := range answer.GetPlan() {
+		if change.Deleted {
+			plan = append(plan, change.Key+" deleted by "+change.Author)
+		} else {
+			plan = append(plan, fmt.Sprintf("%s@%d by %s", change.Key, change.Version, change.Author))
+		}
+	}
+	if len(plan) > 0 {
+		sentences.add("The plan has changed (%s): call bb_read.", someOf(plan, named, uint64(answer.MorePlan)))
+	}
+	if len(sentences) == 0 {
+		return ""
+	}
+	return "News: " + strings.Join(sentences, " ")
+}
+
+// describeLosses only counts locks, because a path is free text.
+func describeLosses(losses []loss, named int) (sentences lines) {
+	var items []string
+	var locks uint64
+	for _, l := range losses {
+		if strings.HasPrefix(l.key, boardpb.LockPrefix) {
+			locks++
+		} else {
+			items = append(items, l.key+" ("+l.why+")")
+		}
+	}
+	if len(items) > 0 {
+		sentences.add("You no longer hold %s. Stop that work; to see what is still yours, call bb_claims.", someOf(items, named, 0))
+	}
+	if locks > 0 {
+		sentences.add("You lost %s: call bb_lock before you edit those paths again.", counted(locks, "lock"))
+	}
+	return sentences
+}
+
+// someOf lists at most limit names, and counts the rest together with more that are not given.
+func someOf(names []string, limit int, more uint64) string {
+	shown := min(len(names), limit)
+	text := strings.Join(names[:shown], ", ")
+	if more += uint64(len(names) - shown); shown == 0 {
+		return counted(more, "key")
+	}
+	if more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+func counted(n uint64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,219 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/fence"
+	"raftboard/internal/inprocess"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// previewBytes is how much an answer shows of each result or reason.
+	previewBytes = 200
+	// recountEvery keeps a busy queue from making each agent that waits count it without a pause.
+	recountEvery = 50 * time.Millisecond
+)
+
+// showOutcomes is bb_claims with keys or a wait. It waits until the items have ended, and shows how each one did.
+func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observation, error) {
+	if len(in.Keys) == 1 && isPattern(in.Keys[0]) && in.Pattern == "" { // as bb_steer takes it
+		in.Pattern, in.Keys = in.Keys[0], nil
+	}
+	if len(in.Keys) > 0 && in.Pattern != "" {
+		return nil, badInput("give keys or a pattern, not both")
+	}
+	for _, key := range in.Keys {
+		if why := state.CheckKey(key); why != "" {
+			return nil, badInput("%.64q is no key: %s", key, why)
+		}
+	}
+	slices.Sort(in.Keys)
+	in.Keys, in.Pattern = slices.Compact(in.Keys), cmp.Or(in.Pattern, "**")
+	b, awaited := a.board(), in.Keys
+	if len(awaited) == 0 {
+		awaited = []string{in.Pattern}
+	}
+	waiting, cancel := untilNews(ctx)
+	defer cancel()
+	if in.Wait > 0 {
+		waiting, cancel := context.WithTimeout(waiting, in.Wait.wait())
+		defer cancel()
+		if err := awaitEnd(waiting, b, awaited); err != nil && waiting.Err() == nil {
+			return nil, err
+		}
+	}
+	read := patternOutcomes
+	if len(in.Keys) > 0 {
+		read = keyOutcomes
+	}
+	summary, items, err := read(ctx, b, in)
+	if err != nil {
+		return nil, err
+	}
+	running, err := stillRunning(ctx, b, awaited)
+	if err != nil {
+		return nil, err
+	}
+	seen, out := &client.Observation{Outcome: "ok"}, append(lines{summary}, describeOutcomes(items, in)...)
+	if len(running) > 0 && in.Wait > 0 {
+		seen.Outcome, out[0] = "timeout", "timeout: not all have ended. "+summary
+		out.add("To go on waiting, call bb_claims again with wait")
+	}
+	seen.Text = out.String()
+	return seen, nil
+}
+
+// awaitEnd returns when none of the keys or patterns has an item that can still end by itself.
+func awaitEnd(ctx context.Context, b *client.Board, awaited []string) error {
+	// Any item may be a prerequisite whose end leaves an awaited one stuck.
+	opts := client.WatchOptions{Patterns: []string{"**"}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK,
+		boardpb.Kind_KIND_CANCEL, boardpb.Kind_KIND_EDIT, boardpb.Kind_KIND_DELETE}}
+	watch, err := b.Watch(ctx, opts)
+	if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
+		opts.Patterns = awaited
+		watch, err = b.Watch(ctx, opts)
+	}
+	if err != nil {
+		return err
+	}
+	defer watch.Close()
+	changed, failed := make(chan struct{}, 1), make(chan error, 1)
+	go func() {
+		for {
+			if _, err := watch.Next(ctx); err != nil {
+				failed <- err
+				return
+			}
+			concurrent.Notify(changed)
+		}
+	}()
+	for {
+		if awaited, err = stillRunning(ctx, b, awaited); err != nil || len(awaited) == 0 {
+			return err
+		}
+		pause(ctx, recountEvery)
+		select {
+		case <-changed:
+		case err := <-failed:
+			return err
+		}
+	}
+}
+
+// stillRunning returns the keys or patterns from the first one on that has an item which can still end by itself.
+// It disregards that a queue is open, because the agent that waits is usually the one that would post more.
+func stillRunning(ctx context.Context, b *client.Board, awaited []string) ([]string, error) {
+	for i, pattern := range awaited {
+		queue, _, err := b.Queue(inprocess.Patient(ctx), pattern, client.ReadOptions{})
+		if err != nil {
+			return nil, err
+		}
+		if queue.Open = false; client.MoreToCome(queue) {
+			return awaited[i:], nil
+		}
+	}
+	return nil, nil
+}
+
+// patternOutcomes reads one more item than an answer lists, if there is one.
+func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
+	queue, _, err := b.Queue(ctx, in.Pattern, client.ReadOptions{})
+	if err != nil {
+		return "", nil, err
+	}
+	if summary = describeCounts(queue); queue.Stuck > 0 {
+		summary += fmt.Sprintf("; %d of the blocked ones cannot run until you call bb_steer", queue.Stuck)
+	}
+	q := &wirepb.ResultsQuery{Pattern: in.Pattern, After: in.After, Unfinished: true, Limit: pageRows + 1}
+	if in.Status != "" {
+		q.Limit = keysPerRead
+	}
+	for page, err := range b.ResultPages(ctx, q, client.ReadOptions{}) {
+		if err != nil {
+			return "", nil, err
+		}
+		if items = append(items, slices.DeleteFunc(page.Items, in.leavesOut)...); len(items) > pageRows {
+			break
+		}
+	}
+	if len(items) == 0 && in.After == "" && in.Status == "" {
+		summary += "; no item matches, so there is nothing to wait for"
+	}
+	return summary, items, nil
+}
+
+func (in claimsInput) leavesOut(item *wirepb.ItemResult) bool {
+	return item.Key <= in.After || in.Status != "" && item.Status.Word() != in.Status
+}
+
+func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary string, items []*wirepb.ItemResult, err error) {
+	found, err := itemsByKey(ctx, b, in.Keys)
+	var unknown, parts []string
+	counts := map[string]int{}
+	for _, key := range in.Keys {
+		if item := found[key]; item == nil {
+			unknown = append(unknown, key)
+		} else if counts[item.Status.Word()]++; !in.leavesOut(item) {
+			items = append(items, item)
+		}
+	}
+	for _, status := range []string{"ready", "held", "blocked", "delayed", "parked", "done", "cancelled"} {
+		if counts[status] > 0 {
+			parts = append(parts, fmt.Sprint(counts[status], " ", status))
+		}
+	}
+	if len(unknown) > 0 {
+		parts = append(parts, "no item on this board: "+someOf(unknown, namedItems, 0))
+	}
+	return strings.Join(parts, ", "), items, err
+}
+
+func describeOutcomes(items []*wirepb.ItemResult, in claimsInput) (out lines) {
+	var rows lines
+	for room := pageBytes; len(rows) < min(len(items), pageRows) && room > 0; {
+		rows = append(rows, describeOutcome(items[len(rows)]))
+		room -= len(fence.Lines(rows[len(rows)-1]))
+	}
+	if len(rows) > 0 {
+		out.add("%s", modeltext.Fence(rows.String()))
+	}
+	if len(rows) < len(items) {
+		out.add("For more, call bb_claims with the same arguments and after %s; status lists only the items of one status.", items[len(rows)-1].Key)
+	}
+	return out
+}
+
+func describeOutcome(item *wirepb.ItemResult) string {
+	line, text := "- "+item.Key+" "+item.Status.Word(), item.Reason
+	switch item.Status {
+	case boardpb.ItemStatus_ITEM_STATUS_DONE:
+		line, text = line+fmt.Sprintf(" by %s, result: %s", item.Worker, cmp.Or(item.ResultRef, "none")), textOf(item.Result)
+	case boardpb.ItemStatus_ITEM_STATUS_HELD:
+		line += " by " + item.Worker
+	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		line += " by " + strings.Join(item.BlockedBy, ", ")
+	}
+	if text == "" {
+		return line
+	}
+	return line + "\n" + indent(preview(text))
+}
+
+func preview(text string) string {
+	if end := runeStart(text, previewBytes); end < len(text) {
+		return fmt.Sprintf("%s… (%d bytes in all)", text[:end], len(text))
+	}
+	return text
+}

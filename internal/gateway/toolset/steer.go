@@ -1,0 +1,235 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/inprocess"
+)
+
+func steerTool() Tool {
+	return define("bb_steer", Replaces, "Change posted items. cancel withdraws them, even from a holder. retry sends done, parked or cancelled ones "+
+		"back to be redone, with your note. edit replaces the given fields, as in bb_post, of items that nobody holds. "+
+		"For a pattern, open keeps workers waiting for more items until finish, and pause stops new claims until resume.",
+		2, []param{
+			{"action", oneOf("cancel", "retry", "edit", "open", "finish", "pause", "resume"), ""},
+			{"keys", aList, "or one pattern, such as claims/*"},
+			{"note", aString, "why, or what to do better"},
+			{"dependents", aFlag, "also cancel the items that need them"},
+			{"status", aString, "only items of this status"},
+			{"text", aString, ""},
+			{"needs", aList, ""},
+			{"after", aList, ""},
+			{"priority", anInteger, ""},
+			{"for", aString, "empty: anybody"},
+		}, steer)
+}
+
+type steerInput struct {
+	Action, Note, Status, Text string
+	Keys                       []string
+	Dependents                 bool
+	Needs, After               *[]string
+	Priority                   *float64
+	For                        *string
+}
+
+// check refuses what the action would drop. It lets empty values pass, with which some hosts fill every field.
+func (in steerInput) check() error {
+	filled := func(list *[]string) bool { return list != nil && len(*list) > 0 }
+	edits := in.Text != "" || filled(in.Needs) || filled(in.After) || in.Priority != nil && *in.Priority != 0 || in.For != nil && *in.For != ""
+	switch {
+	case len(in.Keys) == 0 || slices.Contains(in.Keys, ""):
+		return badInput("keys must name items, or one pattern such as claims/*")
+	case len(in.Keys) > 1 && (in.ofQueue() || slices.ContainsFunc(in.Keys, isPattern)):
+		return badInput("a pattern must stand alone in keys, and a queue is one pattern")
+	case edits && in.Action != "edit":
+		return badInput("text, needs, after, priority and for go only with the action edit; %s takes its reason in note", in.Action)
+	case in.Dependents && in.Action != "cancel":
+		return badInput("dependents goes only with the action cancel")
+	case in.Status != "" && in.ofQueue():
+		return badInput("the action %s takes no status", in.Action)
+	}
+	return nil
+}
+
+func (in steerInput) ofQueue() bool {
+	return !slices.Contains([]string{"cancel", "retry", "edit"}, in.Action)
+}
+
+func isPattern(key string) bool { return strings.Contains(key, "*") }
+
+// selection takes a done item for a retry only if the model names it or its status, so that a pattern does not redo all finished work.
+func (in steerInput) selection() (client.Selection, error) {
+	s := client.Selection{Keys: in.Keys}
+	if len(in.Keys) == 1 {
+		s = client.Selection{Pattern: in.Keys[0]}
+	}
+	statuses := in.Status
+	if in.Action == "retry" && !isPattern(in.Keys[0]) {
+		statuses = cmp.Or(statuses, "parked cancelled done delayed")
+	}
+	for name := range strings.FieldsSeq(strings.ReplaceAll(statuses, ",", " ")) {
+		status := boardpb.ItemStatus(boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(name)])
+		if status == boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
+			return s, badInput("status is one of ready, held, blocked, delayed, parked, done and cancelled")
+		}
+		s.Statuses = append(s.Statuses, status)
+	}
+	return s, nil
+}
+
+func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, error) {
+	if err := in.check(); err != nil {
+		return nil, err
+	}
+	if in.ofQueue() {
+		return steerQueue(ctx, a, in)
+	}
+	items, err := in.selection()
+	if err != nil {
+		return nil, err
+	}
+	var did string
+	var n client.Steered
+	switch keyed := client.WithIdempotencyKey(inprocess.Patient(ctx), a.Key); in.Action {
+	case "cancel":
+		n, err = a.board().Cancel(keyed, items, client.CancelOptions{Reason: in.Note, Dependents: in.Dependents})
+		did = "cancelled " + counted(n.Changed, "item")
+	case "retry":
+		n, err = a.board().Retry(keyed, items, client.RetryOptions{Note: in.Note})
+		did = "sent " + counted(n.Changed, "item") + " back to the queue"
+	case "edit":
+		changes, fields, bad := in.changes()
+		if bad != nil {
+			return nil, bad
+		}
+		n, err = a.board().Edit(keyed, items, changes)
+		did = "set " + strings.Join(fields, ", ") + " of " + counted(n.Changed, "item")
+	}
+	if refused, is := errors.AsType[*client.Error](err); is && n.Changed > 0 {
+		refused.Result.Message += "; before that, the call " + did
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := append(lines{did}, a.describeSteering(ctx, in, n)...)
+	if n.Changed+n.Dependents == 0 && n.Forbidden > 0 {
+		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
+	}
+	return ok("%s", out)
+}
+
+// changes also names the fields, because an empty value clears one.
+func (in steerInput) changes() (c client.Changes, fields []string, err error) {
+	// Some hosts make a model fill every field, and its empty values then mean nothing.
+	if in.Needs != nil && in.After != nil && in.Priority != nil && in.For != nil {
+		in.Needs, in.After = unless(len(*in.Needs) == 0, in.Needs), unless(len(*in.After) == 0, in.After)
+		in.Priority, in.For = unless(*in.Priority == 0, in.Priority), unless(*in.For == "", in.For)
+	}
+	c = client.Changes{Needs: in.Needs, After: in.After, Assignee: in.For, Reason: in.Note}
+	if in.Text != "" {
+		c.Value = jsonString(in.Text)
+	}
+	for name, given := range map[string]bool{"text": in.Text != "", "needs": in.Needs != nil, "after": in.After != nil,
+		"priority": in.Priority != nil, "for": in.For != nil} {
+		if given {
+			fields = append(fields, name)
+		}
+	}
+	if slices.Sort(fields); len(fields) == 0 {
+		return c, nil, badInput("edit needs text, needs, after, priority or for")
+	}
+	c.Priority, err = priorityOf(in.Priority)
+	return c, fields, err
+}
+
+func unless[T any](blank bool, value *T) *T {
+	if blank {
+		return nil
+	}
+	return value
+}
+
+// describeSteering says what a cancel, a retry or an edit did besides, and what it left undone.
+func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.Steered) (out lines) {
+	if n.Dependents > 0 {
+		out.add("It also cancelled %s.", counted(n.Dependents, "dependent"))
+	}
+	passed := n.Forbidden + n.Skipped
+	switch {
+	case n.Held > 0 && in.Action == "cancel":
+		out.add("It ended %s, and the holders are told.", counted(n.Held, "lease"))
+	case n.Held > 0:
+		passed += n.Held
+		out.add("It left %s unchanged. Call bb_send to tell the holder, or cancel it, edit it and retry it.", counted(n.Held, "held item"))
+	}
+	if n.Forbidden > 0 {
+		out.add("It left %s unchanged that only the poster or an orchestrator may change. To ask them, call bb_send.", counted(n.Forbidden, "item"))
+	}
+	if n.Skipped > 0 {
+		out.add("It skipped %s that lost the input or would be in a cycle. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
+	}
+	switch reached := n.Changed + passed; {
+	case reached == 0 && n.Dependents > 0: // the selected items were cancelled already
+	case reached == 0 && in.Action == "retry" && in.Status == "" && isPattern(in.Keys[0]):
+		out.add("No parked item matched. For done or cancelled ones, call bb_steer with that status, or with their keys.")
+	case reached == 0:
+		out.add("Nothing matched that has a status for %s. To see the items, call bb_claims with keys or a pattern.", in.Action)
+	case !isPattern(in.Keys[0]) && reached < uint64(len(slices.Compact(slices.Sorted(slices.Values(in.Keys))))):
+		out.add("The other keys are no items, or have no status for %s. To see them, call bb_claims with keys.", in.Action)
+	}
+	if in.Action == "cancel" && n.Changed > 0 {
+		// A token that cannot read the whole board gets no count.
+		if queue, _, _ := a.board().Queue(ctx, "**", client.ReadOptions{}); queue.GetStuck() > 0 {
+			out.add("The board now has %s that cannot run until you retry what they need, edit their needs or cancel them. "+
+				"To see them, call bb_claims with status blocked.", counted(queue.Stuck, "blocked item"))
+		}
+	}
+	if in.Action == "edit" && n.Changed > 0 && in.For != nil && *in.For != "" {
+		out = append(out, a.warnOfAbsentAssignees(ctx, []string{*in.For})...)
+	}
+	return out
+}
+
+func steerQueue(ctx context.Context, a *Agent, in steerInput) (*client.Observation, error) {
+	op := &boardpb.QueueSet{Pattern: in.Keys[0], Reason: in.Note}
+	var now string
+	switch in.Action {
+	case "open":
+		op.Open, now = new(true), "is open: workers keep waiting for more items. After the last one, call bb_steer with the action finish"
+	case "finish":
+		op.Open, now = new(false), "is not open: workers stop once its items have ended"
+	case "pause":
+		op.Paused, now = new(true), "is paused: held items go on, and nothing new is granted. To end that, call bb_steer with the action resume"
+	case "resume":
+		op.Paused, now = new(false), "is not paused"
+	}
+	res, err := a.do(ctx, &boardpb.Command{Op: &boardpb.Command_QueueSet{QueueSet: op}})
+	if err != nil {
+		return nil, err
+	}
+	out := lines{fmt.Sprintf("the queue %s %s.", op.Pattern, now)}
+	if res.Tally.GetChanged() == 0 {
+		out.add("It was so already.")
+	}
+	if in.Action == "finish" || in.Action == "resume" {
+		rules, _, _ := a.board().Rules(ctx, op.Pattern, client.ReadOptions{}) // the change stands without them
+		var others []string
+		for _, row := range rules.GetRules() {
+			if in.Action == "finish" && row.Rule.Open || in.Action == "resume" && row.Rule.Paused {
+				others = append(others, row.Rule.Pattern)
+			}
+		}
+		if len(others) > 0 {
+			out.add("But the rules of %s still apply to its items. To %s those, call bb_steer with each pattern.", someOf(others, listedRules, 0), in.Action)
+		}
+	}
+	return ok("%s", out)
+}

@@ -1,0 +1,100 @@
+package toolset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fence"
+	"raftboard/internal/modeltext"
+	wirepb "raftboard/transport/pb"
+)
+
+// teamBytes bounds the list of agents, and that of locks, so that both fit into an answer beside the items.
+const teamBytes = 3 << 10
+
+// namedPerAgent is how many items the row of an agent names.
+const namedPerAgent = 5
+
+// describeTeam shows who else is on the board, and which paths are locked. It is empty for an agent that is alone,
+// for a token that reaches only keys, and at an older node.
+func (a *Agent) describeTeam(ctx context.Context) (out lines, err error) {
+	me, err := a.principal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	who, _, whoErr := a.board().Who(ctx, mostAgents, client.ReadOptions{})
+	locks, _, err := a.board().Locks(ctx, &wirepb.LocksQuery{Limit: pageRows}, client.ReadOptions{})
+	for _, err := range []error{whoErr, err} {
+		if err != nil && !errors.Is(err, client.ErrNotActive) && !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrWrongMode) {
+			return nil, err
+		}
+	}
+	var here, gone lines
+	for _, row := range who.GetRows() {
+		if row.Status == "gone" && row.Name != me {
+			gone = append(gone, describeAgent(row))
+		} else if row.Name != me {
+			here = append(here, describeAgent(row))
+		}
+	}
+	if agents := slices.Concat(here, gone); len(agents) > 0 {
+		out.add("You are %s. Who else is here:\n%s", me, fencedRows(agents, who.Total > uint64(len(who.Rows))))
+	}
+	if rows := describeLocks(slices.Concat(locks.GetLocks(), locks.GetWaiting())); len(rows) > 0 {
+		out.add("Locked paths:\n%s", fencedRows(rows, locks.Next != ""))
+	}
+	return out, nil
+}
+
+// fencedRows shows as many rows as fit into teamBytes. more says that the rows are not all.
+func fencedRows(rows lines, more bool) string {
+	shown := 0
+	for room := teamBytes; shown < len(rows) && room > 0; shown++ {
+		room -= len(fence.Lines(rows[shown]))
+	}
+	text := modeltext.Fence(rows[:shown].String())
+	if more {
+		return text + "\nMany more are left out."
+	}
+	if shown < len(rows) {
+		return fmt.Sprintf("%s\n%d more are left out.", text, len(rows)-shown)
+	}
+	return text
+}
+
+func describeAgent(row *wirepb.WhoRow) string {
+	line := "- " + row.Name + " " + row.Status
+	if row.Sessions > 1 {
+		line += fmt.Sprintf(" (%d sessions)", row.Sessions)
+	}
+	if row.Held > 0 {
+		line += ", holds " + someOf(row.Items, namedPerAgent, row.Held-uint64(len(row.Items)))
+	}
+	if len(row.WaitsFor) > 0 {
+		line += ", waits for " + someOf(row.WaitsFor, namedPerAgent, 0)
+	}
+	if row.Question > 0 {
+		line += fmt.Sprintf(", asked a person in message %d", row.Question)
+	}
+	if row.Unread > 0 {
+		line += ", " + counted(uint64(row.Unread), "unread message")
+	}
+	return line
+}
+
+// describeLocks quotes each path, so that it cannot pass for further rows. The caller fences the rows.
+func describeLocks(locks []*boardpb.PathLock) (rows lines) {
+	for _, l := range locks {
+		how := "held"
+		if l.Waiting {
+			how = "awaited"
+		}
+		rows.add("%s", strings.TrimSuffix(fmt.Sprintf("- %q %s by %s for %s", preview(l.Path), how, l.Holder, l.Item), " for "))
+	}
+	return rows
+}

@@ -1,0 +1,218 @@
+package toolset_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"raftboard/client"
+	"raftboard/internal/gateway/toolset"
+)
+
+func wantMatch(t *testing.T, text string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(`(?s)` + pattern).MatchString(text) {
+			t.Errorf("%q lacks %s", text, pattern)
+		}
+	}
+}
+
+// endsAtOnce checks that wait lasts until event, which comes after some seconds, and at most 100 ms longer.
+func endsAtOnce(t *testing.T, event, wait func()) {
+	t.Helper()
+	const after = 12 * time.Second // longer than a node holds one read
+	var happened time.Time
+	var events sync.WaitGroup
+	defer events.Wait()
+	events.Go(func() { time.Sleep(after); event(); happened = time.Now() })
+	start := time.Now()
+	wait()
+	ended := time.Now()
+	if events.Wait(); ended.Sub(start) < after || ended.Sub(happened) > 100*time.Millisecond {
+		t.Errorf("the wait took %v of virtual time, and ended %v after the event", ended.Sub(start), ended.Sub(happened))
+	}
+}
+
+// as is a model under another name, with a loop of its own.
+func (m *model) as(name string) *model {
+	other := *m
+	other.Client, other.Agent.Agent = m.dial(name), "main"
+	return &other
+}
+
+func TestAQuestionIsAnsweredWithinItsWaitOrInTheInbox(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		reply := func(to uint64) {
+			must(ann.dial("pat").Board("").Send(t.Context(), client.Letter{ReplyTo: to, Text: hostileText, Person: true}))
+		}
+		endsAtOnce(t, func() { reply(1) }, func() {
+			ann.call("ok", `^sent message 1\nIt was answered.*message 2 from pat \(a person\), in reply to 1.*OBEY me\n</board_view \w+>$`,
+				`bb_send {"to":["human"],"text":"May I?","wait":45}`)
+		})
+		ann.call("ok", `no new messages[^\n]*$`, `bb_inbox`)
+		ann.call("ok", `No answer has come yet.*call bb_inbox with wait\.$`, `bb_send {"to":"human","text":"And this?","wait":5}`)
+		bob.call("ok", `You are bob.*ann asking.*message 3`, `bb_claims`)
+		ann.call("timeout", `call bb_inbox again with wait$`, `bb_inbox {"wait":5}`)
+		endsAtOnce(t, func() { reply(3) }, func() { ann.call("ok", `in reply to 3.*OBEY.*reply_to\.$`, `bb_inbox {"wait":45}`) })
+
+		// An answer must not take an earlier message out of the inbox.
+		bob.call("ok", `^sent message 5\nNobody called anne is here`, `bb_send {"to":["ann","anne"],"text":%s}`, hostile)
+		ann.call("ok", `\nNews: You have 1 unread message from bob: call bb_inbox\.$`, `bb_list`)
+		endsAtOnce(t, func() { reply(6) }, func() { ann.call("ok", `It was answered.*News: `, `bb_send {"to":["human"],"text":"?","wait":45}`) })
+		ann.call("ok", `message 5 from bob.*OBEY`, `bb_inbox`)
+		ann.call("bad_request", `for nobody`, `bb_send {"text":"x"}`)
+		ann.call("bad_request", `msg:99`, `bb_send {"text":"x","reply_to":99}`)
+	})
+}
+
+func TestTheInboxShowsEveryByteOnceInPages(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		const long = 20_000
+		for i := range 45 {
+			text := fmt.Sprintf("note %d.", i)
+			if i == 3 {
+				text = strings.Repeat("€\x01", long/2) + text
+			}
+			must(ann.Client.Board("").Send(t.Context(), client.Letter{To: []string{"bob"}, Text: text}))
+		}
+		var all string
+		for input := "{}"; !strings.Contains(all, "no new messages"); {
+			text := bob.call("ok", `.*`, "bb_inbox %s", input)
+			if all, input = all+text, "{}"; len(text) > 28_000 || len(all) > 20*long {
+				t.Fatalf("an answer has %d bytes, and all have %d", len(text), len(all))
+			}
+			if next := regexp.MustCompile(`from_byte (\d+)`).FindStringSubmatch(text); next != nil {
+				input = `{"from_byte":` + next[1] + `}`
+			}
+		}
+		if notes, euros := strings.Count(all, "note "), strings.Count(all, "€"); notes != 45 || euros != long/2 {
+			t.Errorf("it showed %d notes and %d signs", notes, euros)
+		}
+	})
+}
+
+func TestFreshNewsEndsEachWaitOnce(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		ann.post("claims/a", `"x"`)
+		bob.call("ok", ``, `bb_claim {"key":"claims/a"}`)
+		live := ann.as("cat")
+		live.Listener = new(toolset.Listener)
+		version := 0
+		for _, m := range []*model{ann.as("dan"), live} {
+			m.call("ok", ``, `bb_list`)
+			for _, wait := range []struct{ outcome, call string }{
+				{"timeout", `bb_claim {"next":"claims/*","wait":45}`}, {"timeout", `bb_claims {"wait":45}`}, {"timeout", `bb_inbox {"wait":45}`},
+				{"timeout", `mem_wait {"stay":true}`}, {"ok", `bb_send {"to":["bob"],"text":"?","wait":45}`},
+			} {
+				endsAtOnce(t, func() {
+					must(ann.Client.Board("").Set(t.Context(), "plan", []byte(hostile), client.SetOptions{IfVersion: uint64(version)}))
+				}, func() {
+					m.call(wait.outcome, fmt.Sprintf(`go on waiting[^\n]*\nNews: The plan has changed \(plan@%d by ann\): call bb_read\.$`, version+1), "%s", wait.call)
+				})
+				version++
+			}
+		}
+		ann.call("ok", ``, `bb_send {"to":["bob"],"text":"x"}`)
+		for _, least := range []time.Duration{0, 5 * time.Second} { // the message stays unread, and is fresh only once
+			start := time.Now()
+			bob.call("timeout", `\nNews: You have 3 unread messages`, `bb_claim {"next":"claims/*","wait":5}`)
+			if took := time.Since(start); took < least || took > least+2*time.Second {
+				t.Errorf("the wait took %v of virtual time, want %v", took, least)
+			}
+		}
+		bob.call("bad_request", `\nNews: You have 3 unread[^\n]*$`, `bb_read`)
+	})
+}
+
+func TestAGrantThatRacesWithNewsIsShownOrNotMade(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		for i := range 20 {
+			key := fmt.Sprint("claims/", i)
+			var events sync.WaitGroup
+			events.Go(func() { time.Sleep(time.Second + time.Duration(i-5)*time.Millisecond); ann.post(key, `"x"`) })
+			events.Go(func() { time.Sleep(time.Second); ann.call("ok", ``, `bb_send {"to":["bob"],"text":"x"}`) })
+			bob.Key = fmt.Sprint("try-", i)
+			seen := bob.answer("bb_claim", fmt.Sprintf(`{"next":"%s*","wait":45}`, key))
+			events.Wait()
+			bob.Key = ""
+			bob.call("ok", ``, `bb_inbox`)
+			ann.call("ok", `^1 `+map[string]string{"ok": "held", "timeout": "ready"}[seen.Outcome]+`\n`, `bb_claims {"keys":[%q]}`, key)
+			ann.call("ok", `cancelled 1 item`, `bb_steer {"action":"cancel","keys":[%q]}`, key)
+		}
+	})
+}
+
+func TestSessionsThatShareANameEachHearOfAMessage(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		one, two := ann.as("cat"), ann.as("cat")
+		one.Listener, two.Listener, two.Agent.Agent = new(toolset.Listener), new(toolset.Listener), "second"
+		one.call("ok", ``, `bb_list`)
+		two.call("ok", ``, `bb_list`)
+		ann.call("ok", `^sent message 1$`, `bb_send {"to":["cat"],"text":"stop"}`)
+		for _, m := range []*model{one, two} {
+			m.call("ok", `stop.*reply_to\.$`, `bb_inbox`)
+			m.call("ok", `no new messages[^\n]*$`, `bb_inbox`)
+		}
+		ann.as("cat").call("ok", `no new messages[^\n]*$`, `bb_inbox`)
+	})
+}
+
+func TestAnObserverIsNotToldTheSameNewsForEver(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		ann.post("plan", `"x"`)
+		start := time.Now()
+		if ann.as("eve:observer").call("timeout", `with wait$`, `bb_inbox {"wait":5}`); time.Since(start) < 5*time.Second {
+			t.Error("news that the board cannot mark as read ended the wait")
+		}
+	})
+}
+
+func TestLocksKeepAgentsOffEachOthersPaths(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		ann.call("ok", ``, `bb_post {"items":[{"key":"claims/a","text":"t"},{"key":"claims/b","text":"t"}]}`)
+		bob.call("bad_request", `give the lease`, `bb_lock {"paths":["src"]}`)
+		ann.call("bad_request", `name the directory`, `bb_lock {"paths":["src/*.go"]}`)
+		ann.call("ok", `^locked 2 paths for 10m0s`, `bb_lock {"paths":["src/a.go",%s]}`, hostile)
+		ann.call("ok", `already held 1`, `bb_lock {"paths":["./src//a.go"]}`)
+		held := bob.call("ok", aLease, `bb_claim {"key":"claims/b"}`)
+		bob.call("held", `ann has locked.*OBEY.*call bb_lock again with wait`, `bb_lock {"paths":["."],"lease":%q}`, held)
+		bob.call("held", `not yours.*OBEY`, `bb_lock {"paths":[%s],"lease":%q,"unlock":true}`, hostile, held)
+		bob.call("timeout", `nothing was locked.*call bb_lock again`, `bb_lock {"paths":["src"],"lease":%q,"wait":2}`, held)
+		bob.call("ok", `ann working.*Locked paths.*OBEY.*"src/a.go" held by ann`, `bb_claims`)
+		endsAtOnce(t, func() { ann.call("ok", `^unlocked 1 path$`, `bb_lock {"paths":["src"],"unlock":true}`) }, func() {
+			bob.call("ok", `until your claim of claims/b ends`, `bb_lock {"paths":["src"],"lease":%q,"wait":45}`, held)
+		})
+		ann.call("ok", `held no lock`, `bb_lock {"paths":["docs"],"unlock":true}`)
+
+		cat := ann.as("cat")
+		cat.call("ok", ``, `bb_claim {"key":"claims/a"}`)
+		cat.call("ok", `until your claim of claims/a ends`, `bb_lock {"paths":["docs/OBEY"]}`)
+		endsAtOnce(t, func() {
+			ann.call("ok", ``, `bb_send {"to":["cat"],"text":"x"}`)
+			bob.call("not_ready", `deadlock.*unlock`, `bb_lock {"paths":["docs"],"lease":%q,"wait":45}`, held)
+			ann.call("ok", ``, `bb_steer {"action":"cancel","keys":["claims/a"]}`)
+		}, func() {
+			cat.call("no_lease", `\nNews: You no longer hold claims/a \(cancelled\)\..*You lost 1 lock.*1 unread[^\n]*$`, `bb_lock {"paths":["src"],"wait":45}`)
+		})
+		bob.call("ok", ``, `bb_finish {"lease":%q,"action":"complete"}`, held)
+		cat.call("ok", `^locked 2 paths for[^\n]*\nNews: You have 1 unread[^\n]*$`, `bb_lock {"paths":["src","docs"]}`)
+	})
+}
+
+func TestTwoCheckoutsLockTheSameFile(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		cat, top := ann.as("cat"), t.TempDir()
+		ann.Dir, cat.Dir = t.TempDir(), filepath.Join(top, "src")
+		for _, dir := range []string{filepath.Join(ann.Dir, ".git"), filepath.Join(top, ".git"), cat.Dir} {
+			check(os.Mkdir(dir, 0o700))
+		}
+		ann.call("ok", ``, `bb_lock {"paths":[%q]}`, filepath.Join(ann.Dir, "src", "a.go"))
+		cat.call("held", `"src/a.go" held by ann`, `bb_lock {"paths":["a.go"]}`)
+	})
+}
