@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -46,7 +47,11 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 		cancel(nil)
 		return nil, res, err
 	}
-	for _, lease := range ans.leases {
+	endsWith := slices.Clone(ans.leases)
+	if item := l.Held(opts.For.GetKey(), opts.For.GetGeneration()); item != nil { // its clock also runs while no node answers
+		endsWith = append(endsWith, item)
+	}
+	for _, lease := range endsWith {
 		context.AfterFunc(lease.ctx, func() { cancel(context.Cause(lease.ctx)) })
 	}
 	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil

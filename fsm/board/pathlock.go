@@ -53,7 +53,7 @@ func lockPaths(x *state.Txn, o *boardpb.LockPaths) *boardpb.Result {
 		return r
 	}
 	if wouldDeadlock(x, o) {
-		r.Outcome, r.Field = boardpb.Outcome_OUTCOME_NOT_READY, boardpb.FieldDeadlock
+		r.Outcome, r.Field, r.HolderLoop = boardpb.Outcome_OUTCOME_NOT_READY, boardpb.FieldDeadlock, ""
 		return explainLock(r)
 	}
 	return explainLock(enqueue(x, &boardpb.Wait{Lock: o}, o.WaitMs, r))
@@ -119,7 +119,8 @@ func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease,
 			l.ExpiresTMs = max(EffectiveExpiry(old, x.Loop(old.Loop)), x.T()+cmp.Or(o.GetDurationMs(), old.DurationMs))
 			l.DurationMs = max(old.DurationMs, o.GetDurationMs())
 		case old.LockFor != item: // it must now outlast either
-			l.LockFor, l.DurationMs, l.ExpiresTMs = "", duration, max(x.T()+duration, lockExpiry(x, old))
+			l.LockFor, l.DurationMs = "", max(duration, x.Lease(old.LockFor).GetDurationMs())
+			l.ExpiresTMs = max(x.T()+l.DurationMs, lockExpiry(x, old))
 		}
 	} else {
 		l = &boardpb.Lease{Key: key, State: held, Generation: x.LockGeneration(), Owner: me.principal, Loop: me.loop, Attempts: 1,

@@ -1,0 +1,186 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+func (b *jobBoard) agent(name string) *client.Board {
+	return dial(b.t, b.cluster, name, b.cluster.Addrs()...).Board("jobs")
+}
+
+func (b *jobBoard) lockedPaths() (paths []string) {
+	b.t.Helper()
+	got, _, err := b.Locks(b.t.Context(), &wirepb.LocksQuery{}, client.ReadOptions{})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for _, l := range append(got.Locks, got.Waiting...) {
+		paths = append(paths, l.Path)
+	}
+	return paths
+}
+
+func (b *jobBoard) send(from *client.Board, letter client.Letter) uint64 {
+	b.t.Helper()
+	res, err := from.Send(b.t.Context(), letter)
+	ok(b.t, "send", res, err)
+	return res.Version
+}
+
+func inboxTexts(t *testing.T, of *client.Board, opts client.InboxOptions) (texts []string) {
+	t.Helper()
+	got, _, err := of.Inbox(t.Context(), opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range got.Rows {
+		texts = append(texts, row.Message.Content)
+	}
+	return texts
+}
+
+func TestALockIsRenewedThroughAFailoverAndPassesToItsWaiter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 3, 3, jobSettings(0, 0)), t.Context()
+		first, res, err := b.loop().Lock(ctx, []string{"./src/"}, client.LockOptions{Duration: 20 * time.Second})
+		ok(t, "lock", res, err)
+		granted, second := make(chan *client.Lock), b.loop()
+		go func() {
+			lock, res, err := second.Lock(ctx, []string{"src/a b.go"}, client.LockOptions{Wait: 5 * time.Minute})
+			if lock == nil || first.Context().Err() == nil {
+				t.Errorf("the waiter got %v, %v while the holder's context said %v", res, err, first.Context().Err())
+			}
+			granted <- lock
+		}()
+		time.Sleep(time.Second)
+		b.cluster.Kill(b.cluster.Leader())
+		time.Sleep(2 * time.Minute)
+		if first.Context().Err() != nil || first.Unlock(ctx) != nil {
+			t.Fatal(context.Cause(first.Context()))
+		}
+		lock := <-granted
+		if lock.Generation() <= first.Generation() {
+			t.Errorf("generation %d follows %d", lock.Generation(), first.Generation())
+		}
+		res, err = b.lead().Unlock(ctx, []string{"src"}, client.UnlockOptions{Force: true})
+		ok(t, "force", res, err)
+		time.Sleep(2 * time.Second)
+		if cause := context.Cause(lock.Context()); !errors.Is(cause, client.ErrLost) {
+			t.Errorf("after a forced unlock the holder's context says %v", cause)
+		}
+	})
+}
+
+func TestALockForAnItemEndsWithItAndAWaiterThatLeavesKeepsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), t.Context()
+		lease, res, err := b.loop().Claim(ctx, "jobs/a", client.ClaimOptions{})
+		ok(t, "claim", res, err)
+		lock, res, err := lease.Lock([]string{"a"}, 0)
+		ok(t, "lock", res, err)
+
+		leaving, leave := context.WithTimeout(ctx, time.Second)
+		defer leave()
+		waiter := b.loop()
+		if got, _, err := waiter.Lock(leaving, []string{"a", "b"}, client.LockOptions{Wait: time.Minute}); got != nil || err == nil || waiter.Flush(ctx) != nil {
+			t.Fatalf("the waiter got %v, %v", got, err)
+		}
+		time.Sleep(5 * time.Minute)
+		if paths := b.lockedPaths(); fmt.Sprint(paths) != "[a]" || lock.Context().Err() != nil {
+			t.Fatalf("%v are locked, and the holder's context says %v", paths, lock.Context().Err())
+		}
+		b.cancel("jobs/a")
+		time.Sleep(2 * time.Second)
+		if paths := b.lockedPaths(); len(paths) > 0 || !errors.Is(context.Cause(lock.Context()), client.ErrLost) {
+			t.Errorf("%v are locked, and the holder's context says %v", paths, context.Cause(lock.Context()))
+		}
+	})
+}
+
+func TestAnInboxRepeatsUntilItIsMarkedAndAQuestionStaysUntilItIsAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
+		ann, bob := b.agent("ann"), b.agent("bob")
+		want := func(of *client.Board, opts client.InboxOptions, texts ...string) {
+			t.Helper()
+			if got := inboxTexts(t, of, opts); fmt.Sprint(got) != fmt.Sprint(texts) {
+				t.Errorf("%+v: got %q, want %q", opts, got, texts)
+			}
+		}
+		first := b.send(ann, client.Letter{To: []string{"@Bob"}, Text: "one"})
+		b.send(ann, client.Letter{To: []string{"cat", "bob"}, Text: "two"})
+		want(bob, client.InboxOptions{Limit: 1}, "@bob one")
+		res, err := bob.MarkRead(t.Context(), first, 0)
+		ok(t, "mark", res, err)
+		want(bob, client.InboxOptions{}, "@cat @bob two")
+
+		question := b.send(ann, client.Letter{To: []string{client.Human}, Text: "may I?"})
+		b.send(ann, client.Letter{ReplyTo: question, Text: "it is urgent"})
+		want(bob, client.InboxOptions{Questions: true}, "@human may I?")
+		answered := make(chan time.Time)
+		go func() {
+			want(ann, client.InboxOptions{AnswersTo: question, Wait: time.Hour}, "yes")
+			answered <- time.Now()
+		}()
+		time.Sleep(time.Second)
+		b.cluster.Kill(b.cluster.Leader())
+		time.Sleep(time.Minute)
+		sent := time.Now()
+		b.send(bob, client.Letter{ReplyTo: question, Text: "yes", Person: true})
+		if took := (<-answered).Sub(sent); took > 100*time.Millisecond {
+			t.Errorf("the answer took %v of virtual time", took)
+		}
+		want(bob, client.InboxOptions{Questions: true})
+		want(ann, client.InboxOptions{}, "yes")
+	})
+}
+
+func TestEachPieceOfNewsEndsAWaitOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		settings := jobSettings(0, 0)
+		settings.Namespaces = append(settings.Namespaces, &boardpb.Namespace{Pattern: "plan", Mode: boardpb.Mode_MODE_SHARED})
+		b, ctx := newJobBoard(t, 1, 3, settings, "jobs/done", "jobs/held"), t.Context()
+		loop, lead := b.loop(), b.agent("lead")
+		done, res, err := loop.Claim(ctx, "jobs/done", client.ClaimOptions{})
+		ok(t, "claim", res, err)
+		res, err = done.Complete(ctx, []byte("1"), "")
+		ok(t, "complete", res, err)
+		_, res, err = loop.Claim(ctx, "jobs/held", client.ClaimOptions{})
+		ok(t, "claim", res, err)
+		hears := func(what string, do func(), has func(*wirepb.NewsAnswer) bool) {
+			t.Helper()
+			began := time.Now()
+			time.AfterFunc(30*time.Second, do)
+			news, at, err := b.News(ctx, client.NewsOptions{Loop: loop.ID(), Wait: time.Minute})
+			if took := time.Since(began); err != nil || !news.Fresh || !has(news) || took.Round(time.Second) != 30*time.Second {
+				t.Fatalf("%s: after %v the news is %v, %v", what, took, news, err)
+			}
+			res, err := b.MarkRead(ctx, 0, at.Rev)
+			ok(t, "mark", res, err)
+		}
+		hears("a message", func() { b.send(lead, client.Letter{To: []string{"w1"}, Text: "hello"}) },
+			func(n *wirepb.NewsAnswer) bool { return n.Unread == 1 && n.Senders[0] == "lead" })
+		hears("a cancel", func() { b.cancel("jobs/held") },
+			func(n *wirepb.NewsAnswer) bool {
+				return n.Unread == 1 && len(n.Lost) == 1 && n.Lost[0].Key == "jobs/held"
+			})
+		hears("a retry", func() {
+			_, _ = lead.Retry(ctx, client.Selection{Pattern: "jobs/done", Statuses: only(boardpb.ItemStatus_ITEM_STATUS_DONE)}, client.RetryOptions{})
+		}, func(n *wirepb.NewsAnswer) bool {
+			return len(n.Lost) == 0 && len(n.SentBack) == 1 && n.SentBack[0].By == "lead"
+		})
+		hears("the plan", func() { _, _ = lead.Set(ctx, "plan", []byte("1"), client.SetOptions{}) },
+			func(n *wirepb.NewsAnswer) bool {
+				return len(n.SentBack) == 0 && len(n.Plan) == 1 && n.Plan[0].Author == "lead"
+			})
+	})
+}
