@@ -210,6 +210,7 @@ func TestAForkHasNoLocksAndARestoreEndsThem(t *testing.T) {
 	last := r.must(`op lock_paths {paths: "plain"}`).Generation
 	r.apply(on("w2", r.open("w2", "n"), 1, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: &boardpb.LockPaths{Paths: []string{"."}, WaitMs: 9000}}}))
 	for _, c := range []*boardpb.Command{forkAs("copy", 0), r.upload()} {
+		c.Actor = everyRole()
 		if got := r.apply(c); got.Outcome != boardpb.Outcome_OUTCOME_OK {
 			t.Fatal(got)
 		}
