@@ -11,8 +11,8 @@ type Face int
 // The faces.
 const (
 	GoClient Face = iota // the twelve tools of client.Tools; the host claims the work
-	Tools                // those, and bb_view, bb_claim, bb_finish and bb_claims
-	MCP                  // the same sixteen, which a host may load only on demand
+	Tools                // those, and the gateway's tools for views, work, messages and locks
+	MCP                  // the same, which a host may load only on demand
 	CLI                  // shell commands
 )
 
