@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/tailscale/hujson"
+
+	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 const whitespace = " \t\r\n"
@@ -26,7 +28,7 @@ func (j jsonSyntax) parse(text string) (object, error) {
 	}
 	tree, err := hujson.Parse([]byte(text + "\n")) // the parser wants a line break after a last comment
 	if err != nil {
-		return nil, fmt.Errorf("it is not valid JSON at %s", regexp.MustCompile(`line \d+, column \d+`).FindString(err.Error()))
+		return nil, explainSyntax(text, err)
 	}
 	standard, _ := hujson.Standardize([]byte(text + "\n")) // it blanks the extensions, so offsets stay
 	comma := trailingCommas(&tree)
@@ -45,6 +47,19 @@ func (j jsonSyntax) parse(text string) (object, error) {
 		return nil, errors.New("it does not hold a JSON object")
 	}
 	return document, nil
+}
+
+// explainSyntax takes only the place from the parser's error, whose words may quote a secret.
+func explainSyntax(text string, err error) error {
+	var line, column int
+	if _, err := fmt.Sscanf(err.Error(), "hujson: line %d, column %d", &line, &column); err != nil {
+		return errors.New("it is not valid JSON")
+	}
+	before := strings.Join(strings.SplitAfter(text+"\n", "\n")[:line-1], "")
+	if what, _, line := userfile.Mistake(text, min(len(before)+column-1, len(text))); what != "" {
+		return fmt.Errorf("it is not valid JSON, because line %d has %s", line, what)
+	}
+	return fmt.Errorf("it is not valid JSON at line %d, column %d", line, column)
 }
 
 // trailingCommas returns the offsets where a comma after the last value of an object or a list would stand.
