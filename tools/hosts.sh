@@ -62,4 +62,8 @@ exec unshare --net --pid --fork --kill-child --mount-proc sh -ec 'ip link set lo
   env -i PATH="$HOSTS_DIR/bin:/usr/bin:/bin" HOSTS_DIR="$HOSTS_DIR" HOSTS="$HOSTS" TMPDIR="$HOSTS_DIR" "$@"
 END
 chmod +x "$work/isolated"
+if [[ ${hosts[*]} != *claude-code* || ${hosts[*]} != *codex* ]]; then
+  echo "leaving out the test of a team, which needs claude-code and codex" >&2
+  set -- -skip '^TestATeam' "$@"
+fi
 HOSTS_DIR=$work HOSTS=${hosts[*]} go test -tags hosts -count 1 -parallel 3 -timeout 20m -exec "$work/isolated" ./deploy/internal/hosts "$@"

@@ -20,6 +20,8 @@ func TestEachHostWithWhatMCPConfigPrints(t *testing.T) {
 		{"stdio", chosen(), func(w *world, host string) { finishesAnItem(w, host, "") }},
 		{"http", chosen(), func(w *world, host string) { finishesAnItem(w, host, "--url https://"+cluster.Nodes[1].HTTP) }},
 		{"worker", chosen(), passesOnTheWorkersVariables},
+		{"hook", chosen("claude-code"), func(w *world, _ string) { keepsOffLockedFiles(w, "") }},
+		{"http-hook", chosen("claude-code"), func(w *world, _ string) { keepsOffLockedFiles(w, "--agent ann --url https://"+cluster.Nodes[2].HTTP) }},
 		{"sandbox", chosen("codex"), explainsTheSandbox},
 	} {
 		for _, host := range c.hosts {
@@ -53,7 +55,9 @@ func passesOnTheWorkersVariables(w *world, host string) {
 		}
 		a.complete(a.must("bb_claim", object{"next": "claims/*"}, `(?s)claimed claims/a .*`+leaseLine), "finished by the agent")
 	})
+	s.export("RAFTBOARD_TOKEN=unused") // the configuration then refers to it
 	command := s.configure(host, "--as scout")
+	s.export("RAFTBOARD_TOKEN=")
 	s.write("token", w.token(w.board, "worker"))
 	s.run("raftboard work 'claims/a*' --require-finish --until-empty --max-attempts 1 -b " + w.board + " --endpoints " + strings.Join(w.cluster.Endpoints(0), ",") +
 		" --cacert " + w.cluster.CACert + " --token-file ../token -- " + command)

@@ -46,10 +46,13 @@ type agent struct {
 	results chan request
 }
 
-// prompt starts a script. Hosts also ask the model for titles and the like, and get only its last words.
+// prompt starts a script, as does the prompt of raftboard work. Hosts also ask the model for titles and the like, and get only its last words.
 const prompt = "Follow the script."
 
-var callID = regexp.MustCompile(`call_\d+x\d+x`)
+var (
+	isPrompt = regexp.MustCompile(prompt + "|" + leaseLine)
+	callID   = regexp.MustCompile(`call_\d+x\d+x`)
+)
 
 func (m *model) serve() (url string) {
 	server := httptest.NewServer(m)
@@ -70,7 +73,7 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var next turn
 	if ids := callID.FindAllString(asJSON(req.conversation()), -1); len(ids) > 0 {
 		next = m.resume(ids[len(ids)-1], req)
-	} else if text := req.textAfter(""); strings.Contains(text, prompt) && (len(req.Tools) > len("[]") || req.Input != nil) {
+	} else if text := req.textAfter(""); isPrompt.MatchString(text) && (len(req.Tools) > len("[]") || req.Input != nil) {
 		next = m.start(text, req)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -115,7 +118,7 @@ func (a *agent) hostTool(name string, input object) string {
 		runtime.Goexit()
 	}
 	answer := a.latest.textAfter(id)
-	m.t.Logf("%s %.300s\n%s", name, asJSON(input), answer)
+	m.t.Logf("%s %.300s\n%.1000s", name, asJSON(input), answer)
 	return answer
 }
 
