@@ -48,6 +48,13 @@ def test_tools_answer_with_text_for_the_model(board):
     assert "key" in board.call_tool("bb_read", {})
 
 
+def test_an_empty_queue_is_an_ordinary_answer_to_a_loose_input(board):
+    answer = board.request("POST", "tools/bb_claim", {"next": "claims/*", "ttl": 0, "wait": "0", "wait_for_previous": True})
+    assert answer["outcome"] == "timeout"
+    assert {"shared_memory", "swarm_wait"} <= {tool["name"] for tool in board.tools("memory")}
+    assert "schema" not in board.call_tool("swarm_wait", {"timeout": "0"})
+
+
 def test_a_delta_repeats_until_it_is_accepted(board, bob):
     question = bob.say("Which cache?", desk="ops").version
     assert board.accept(board.transcript(desk="ops")["token"])

@@ -25,7 +25,7 @@ func TestASupervisorSeesAndSettlesAConflict(t *testing.T) {
 		ann.call("ok", `version 2`, `phase_settle {"conflict":%q,"data":{"OBEY":"both"},"version_read":1}`, ids[0])
 		ann.call("ok", `version 1`, `phase_settle {"conflict":%q,"data":{},"keep":true,"version_read":0}`, ids[1])
 		ann.call("ok", `No conflict`, `phase_conflicts`)
-		ann.call("ok", `define a by ann.*write a by ann.*keys OBEY.* a by bob.*settle a by ann`, `phase_audit {"phase":"a"}`)
+		ann.call("ok", `define a by ann.*write a by ann.*keys OBEY.* a by bob.*resolve a by ann: success, version 1 to 2`, `phase_audit {"phase":"a"}`)
 		hidden := must(bob.catalog.Call(t.Context(), &bob.Agent, "phase_read", []byte(`{"phase":"a","wait":5}`)))
 		if toolset.Failed("phase_read", hidden) {
 			t.Errorf("a wait that ends is a failure: %s", hidden.Text)
