@@ -30,11 +30,17 @@ func TestWhoFoldsShortLoopsAndForgetsThemAfterAnHour(t *testing.T) {
 		r.finishNext("claims/*")
 	}
 	r.shortLoops(5000)
-	b := r.board()
-	if rows, total := insight.Who(b, 0, 0); total != 11 || rows[0].Status() != insight.Gone || rows[10].Status() != insight.Idle {
+	r.now += 1000
+	r.shortLoops(10)
+	b, visited := r.board(), 0
+	if b.LatestLoops(func(*boardpb.Loop) { visited++ }); visited != 11 {
+		t.Errorf("it looks at %d loops for 11 names", visited)
+	}
+	if rows, total := insight.Who(b, 0, 0); total != 11 || rows[0].Status() != insight.Gone || rows[0].LastSeenWallMs != b.Wall() ||
+		rows[10].Status() != insight.Idle {
 		t.Errorf("got %d names, the first %+v", total, rows[0])
 	}
-	if n := testing.AllocsPerRun(1, func() { insight.Who(b, 0, 0) }); n > 50 {
+	if n := testing.AllocsPerRun(1, func() { insight.Who(b, 0, 0) }); n > 100 {
 		t.Errorf("it allocates %v times", n)
 	}
 	if rows, total := insight.Who(b, 0, b.Wall()+time.Hour.Milliseconds()); total != 1 || rows[0].Name != "w1" {

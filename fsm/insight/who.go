@@ -100,23 +100,19 @@ func presentAndLatestFirst(a, b *Agent) int {
 
 // addLoops checks the wall time of an ending, because the board keeps ended loops longer while its clock stands still.
 func (all agentsByName) addLoops(b *state.Board, endedAfterMs int64) {
-	b.Loops(func(_ string, l *boardpb.Loop) bool {
+	b.LatestLoops(func(l *boardpb.Loop) {
 		seen := board.LastCallWallMs(b, l)
 		if l.State == boardpb.LoopState_LOOP_STATE_ENDED {
 			if l.EndedWallMs <= endedAfterMs {
-				return true
+				return
 			}
-			seen = l.EndedWallMs
-			if l.EndedWhy != "closed" {
-				seen -= l.EndedTMs - max(l.LastTMs, l.RenewedTMs)
-			}
+			seen = state.SeenBeforeEndWallMs(l)
 		}
 		a := all.get(l.Principal)
 		a.LastSeenWallMs = max(a.LastSeenWallMs, seen)
 		if l.State == boardpb.LoopState_LOOP_STATE_ACTIVE {
 			a.Sessions++
 		}
-		return true
 	})
 }
 

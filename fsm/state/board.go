@@ -64,6 +64,8 @@ type board struct {
 	nonces   map[string]string // principal NUL nonce → loop that lives
 	active   btree.Set[string] // principal NUL loop, of those that are not silent either
 
+	loopsByName links // see placeAmongLoops
+
 	endedLoops btree.Set[string] // check time, loop: the order in which they give way
 	queues     []readyQueue      // by namespace
 	patterns   patternQueues

@@ -44,6 +44,7 @@ func (s *State) Derived() []string {
 		b.followers.pairs.Scan(func(pair string) bool { put("follower %q", pair); return true })
 		b.neededBy.pairs.Scan(func(pair string) bool { put("dependent %q", pair); return true })
 		b.endedLoops.Scan(func(at string) bool { put("ended loop %q", at); return true })
+		b.loopsByName.pairs.Scan(func(pair string) bool { put("loop by name %q", pair); return true })
 		b.holdings.Scan(func(h string) bool { put("holding %q", h); return true })
 		put("memory %d", b.memory)
 		b.old.Scan(func(r replaced) bool { put("replaced %v", r); return true })

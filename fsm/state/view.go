@@ -51,6 +51,8 @@ type published struct {
 	statuses  publishedStatuses
 	current   *btree.Map[uint64, *orderBlock]
 	authors   *btree.Map[string, uint32]
+
+	loopsByName *btree.Set[string]
 }
 
 // Publish makes the View of the state now. Boards that no entry touched since the last
@@ -89,7 +91,7 @@ func (b *board) publish(at uint64) *published {
 		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, current: b.current.publish(),
 		authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
 		statuses: b.statuses.publish(), memory: b.memory, neededBy: b.neededBy.publish(), followers: b.followers.publish(),
-		locks: b.locks.publish(), sentBack: b.sentBack.publish(),
+		locks: b.locks.publish(), sentBack: b.sentBack.publish(), loopsByName: b.loopsByName.publish(),
 	}
 }
 

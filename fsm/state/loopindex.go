@@ -1,0 +1,56 @@
+package state
+
+import (
+	"math"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// SeenBeforeEndWallMs is the last sign of life of an ended loop. Closing it is one, but falling silent is not.
+func SeenBeforeEndWallMs(l *boardpb.Loop) int64 {
+	if l.EndedWhy == "closed" {
+		return l.EndedWallMs
+	}
+	return l.EndedWallMs - (l.EndedTMs - max(l.LastTMs, l.RenewedTMs))
+}
+
+// placeAmongLoops orders the loops of a name: the ended ones as they were last seen, and then those that live.
+func placeAmongLoops(l *boardpb.Loop) uint64 {
+	if l.State != boardpb.LoopState_LOOP_STATE_ENDED {
+		return math.MaxInt64
+	}
+	return uint64(max(0, SeenBeforeEndWallMs(l)))
+}
+
+// followLoopName leaves the index alone for the commands and keepalives of a living loop.
+func (b *board) followLoopName(old, l *boardpb.Loop) {
+	if old != nil && l != nil && placeAmongLoops(old) == placeAmongLoops(l) {
+		return
+	}
+	if old != nil {
+		b.loopsByName.remove(old.Principal, revKey(placeAmongLoops(old), old.Id))
+	}
+	if l != nil {
+		b.loopsByName.add(l.Principal, revKey(placeAmongLoops(l), l.Id))
+	}
+}
+
+// LatestLoops calls each for the loops that have not ended, and for the ended loop of each name that was seen last.
+// It looks at no others, of which single commands leave thousands.
+func (b *Board) LatestLoops(each func(*boardpb.Loop)) {
+	if b.loopsByName == nil {
+		return
+	}
+	idAt := len(revKey(0, ""))
+	for below, more := "\xff", true; more; {
+		more = false
+		b.loopsByName.Descend(below, func(pair string) bool {
+			nameEnd := strings.IndexByte(pair, 0) + 1
+			l := b.Loop(pair[nameEnd+idAt:])
+			each(l)
+			below, more = pair[:nameEnd], l.State == boardpb.LoopState_LOOP_STATE_ENDED
+			return !more
+		})
+	}
+}
