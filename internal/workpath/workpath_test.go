@@ -70,7 +70,7 @@ func TestLinksToDirectoriesAreFollowed(t *testing.T) {
 	for _, link := range []string{"short>repo/src", "repo/alias>repo/src", "repo/a.link>repo/src/a.go", "repo/loop>repo/loop", "other>plain"} {
 		name, target, _ := strings.Cut(link, ">")
 		if err := os.Symlink(at(target), at(name)); err != nil {
-			t.Skipf("this system makes no symbolic links: %v", err)
+			t.Fatal(err)
 		}
 	}
 	check(t, at, []example{

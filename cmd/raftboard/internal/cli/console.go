@@ -136,9 +136,9 @@ func (con *Console) Raw(value []byte, stream bool) error {
 }
 
 // SayRev tells a reader the rev from which a wait misses nothing. Only a loop can wait, and the
-// commands that run and work start would fill their logs with it.
+// commands that run, work and lock start would fill their logs with it.
 func (con *Console) SayRev(rev uint64) {
-	if rev > 0 && con.g.Loop != "" && !con.Out.Machine() && os.Getenv("RAFTBOARD_KEY") == "" {
+	if rev > 0 && con.g.Loop != "" && !con.Out.Machine() && os.Getenv("RAFTBOARD_KEY")+os.Getenv("RAFTBOARD_LOCK_GENERATION") == "" {
 		con.Warn("read at rev %d; give it to wait with --after %[1]d", rev)
 	}
 }

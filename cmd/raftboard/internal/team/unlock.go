@@ -62,17 +62,18 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 		all.Tally.Forbidden += r.GetTally().GetForbidden()
 		all.Rev, all.Locks, all.Ended = max(all.Rev, r.GetRev()), append(all.Locks, r.GetLocks()...), append(all.Ended, r.GetEnded()...)
 	}
-	text := fmt.Sprintf("unlocked %s  rev %d", cli.CountOf(all.Tally.Changed, "path"), all.Rev)
+	view := render.View{Object: render.From(jsonform.Unlocked(all)), Names: []string{cli.Num(all.Tally.Changed)},
+		Text: fmt.Sprintf("unlocked %s  rev %d", cli.CountOf(all.Tally.Changed, "path"), all.Rev)}
 	switch {
 	case all.Tally.Changed == 0 && len(all.Locks) > 0:
 		return a.notYours(ctx, all.Locks)
 	case all.Tally.Changed == 0:
-		text = "nothing was unlocked: you hold no lock on or below " + somePaths(paths, len(paths))
+		view.Text = "nothing was unlocked: you hold no lock on or below " + somePaths(paths, len(paths))
 		defer a.mentionCovering(ctx, b, paths)
 	case len(all.Locks) > 0:
 		defer a.console.Warn("note: unlock left %s of others: %s", cli.CountOf(all.Tally.Forbidden, "lock"), inTheWay(all.Locks))
 	}
-	return a.console.Out.Print(render.View{Object: render.From(jsonform.Unlocked(all)), Text: text})
+	return a.console.Out.Print(view)
 }
 
 // notYours refuses an unlock that met only the locks of others.
