@@ -129,6 +129,9 @@ func (a *Agent) stillLost(ctx context.Context, ended []*boardpb.Ended) (losses [
 func (a *Agent) interruptOnNews(ctx context.Context) (_ context.Context, stop func()) {
 	signal := make(chan struct{})
 	listening, cancel := context.WithCancel(client.WithIdempotencyKey(ctx, ""))
+	if a.Renew && a.hasLoop() { // an agent that waits again and again, as for a person's answer, must keep its leases
+		_ = a.inLoop(listening, func(*client.Loop) error { return nil }) // the next wait tries again
+	}
 	opts := a.newsOptions(listening)
 	opts.Wait = client.MaxNewsWait
 	var listener sync.WaitGroup

@@ -11,7 +11,11 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/internal/gateway/gatewaytest"
+	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
+	"raftboard/transport"
+	"raftboard/transport/clustertest"
 )
 
 func wantMatch(t *testing.T, text string, patterns ...string) {
@@ -214,5 +218,43 @@ func TestTwoCheckoutsLockTheSameFile(t *testing.T) {
 		}
 		ann.call("ok", ``, `bb_lock {"paths":[%q]}`, filepath.Join(ann.Dir, "src", "a.go"))
 		cat.call("held", `"src/a.go" held by ann`, `bb_lock {"paths":["a.go"]}`)
+	})
+}
+
+func TestAnAgentKeepsItsItemWhileItWaitsForAnAnswer(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		ann.Renew = true // as over HTTP
+		held := ann.call("ok", aLease, `bb_claim {"key":"claims/a","ttl":60}`)
+		for range 3 {
+			ann.call("timeout", `with wait$`, `bb_inbox {"wait":45}`)
+		}
+		ann.call("ok", `completed`, `bb_finish {"lease":%q,"action":"complete"}`, held)
+	})
+}
+
+func TestTheLineOfNewsStaysShort(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		ann.Listener = new(toolset.Listener)
+		for i := range 1000 {
+			ann.Listener.Lost(fmt.Sprintf("claims/%060d", i), 1, "expired")
+			ann.Listener.Lost(fmt.Sprint("lock:OBEY", i), 1, "expired")
+		}
+		if line := ann.call("ok", `\n(News: You no longer hold [^\n]* and 9\d\d more[^\n]*1000 locks[^\n]*)$`, `bb_list`); len(line) > 1024 {
+			t.Errorf("the line has %d bytes", len(line))
+		}
+	})
+}
+
+func TestBelowLevel3TheTeamToolsAreRefusedAndTheOthersHaveNoNews(t *testing.T) {
+	opts := clustertest.Options{Nodes: 1, Configure: func(_ int, c *transport.Config) { c.MaxFeatureLevel = 2 }}
+	gatewaytest.Run(t, opts, func(t *testing.T, c *gatewaytest.Cluster) {
+		ann := &model{t, toolset.NewCatalog(), c.Dial, toolset.Agent{Loops: &lease.Loops{}, Caller: lease.Caller{Client: c.Dial("ann"), Agent: "ann"}}}
+		ann.as("lead").post("plan", `"x"`)
+		ann.call("ok", `^posted 2 items\n[^\n]*$`, "%s", chain(2, ""))
+		ann.call("ok", `^1 ready`, `bb_claims`)
+		for _, call := range []string{`bb_lock {"paths":["a"]}`, `bb_send {"to":["lead"],"text":"x"}`, `bb_steer {"action":"cancel","keys":["claims/*"]}`} {
+			ann.call("not_active", `Tell your user[^\n]*$`, "%s", call)
+		}
+		ann.call("timeout", `^timeout: nothing to claim[^\n]*$`, `bb_claim {"next":"claims/x*","wait":5}`)
 	})
 }
