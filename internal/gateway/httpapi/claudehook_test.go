@@ -37,3 +37,29 @@ func TestTheHookGivesEachNoticeOnceAndRenewsLeases(t *testing.T) {
 		ann.call(200, "POST /claims/"+lease+"/complete", "{}")
 	})
 }
+
+func TestTheHookRefusesEditsOfLockedFilesAndTellsOfALostLease(t *testing.T) {
+	runCluster(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *session) {
+		const route = "POST /hooks/claude-code"
+		ann, bob := c.with("Raftboard-Agent: ann"), c.with("Raftboard-Agent: bob")
+		bob.call(200, "POST /locks", `{"paths":["src"]}`)
+		for _, event := range []string{`"cwd":"/repo","tool_input":{"file_path":"/repo/src/a.go"}`, `"cwd":"C:\\repo","tool_input":{"file_path":"C:\\repo\\src\\a.go"}`} {
+			event = `{"hook_event_name":"PreToolUse","tool_name":"Edit",` + event + `}`
+			ann.call(200, route, event).want(`{"hookSpecificOutput":{"hookEventName":"PreToolUse","permissionDecision":"deny"}}`)
+			if own := bob.call(200, route, event).get("hookSpecificOutput"); own != nil {
+				t.Errorf("the holder got %v", own)
+			}
+		}
+		ann.call(200, "POST /claims", `{"key":"claims/a"}`)
+		if _, err := c.Dial("lead").Board("").ForceRelease(t.Context(), "claims/a", "stuck"); err != nil {
+			t.Fatal(err)
+		}
+		const turn = `{"hook_event_name":"PostToolBatch","tool_input":{"file_path":7}}`
+		if news := ann.call(200, route, turn).text("hookSpecificOutput.additionalContext"); !strings.HasPrefix(news, "News: You no longer hold claims/a") {
+			t.Error(news)
+		}
+		if again := ann.call(200, route, turn).get("hookSpecificOutput"); again != nil {
+			t.Errorf("it was told again: %v", again)
+		}
+	})
+}

@@ -115,7 +115,7 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 			s := sessionOf(ctx)
 			return &sdk.GetPromptResult{Messages: []*sdk.PromptMessage{{Role: "user", Content: &sdk.TextContent{Text: s.guide(s.settings(ctx), set)}}}}, nil
 		})
-	server.AddReceivingMiddleware(fitToBoard(set))
+	server.AddReceivingMiddleware(fitToBoard(set), serveHook)
 	return server
 }
 

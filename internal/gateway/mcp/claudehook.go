@@ -1,0 +1,50 @@
+package mcp
+
+import (
+	"context"
+	"time"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/jsonform"
+)
+
+// hookTool is what a Claude Code hook of the type mcp_tool calls. It thereby runs in the agent's own session, with its
+// credentials, loop and news. No list shows it, so no model can call it.
+const hookTool = "claude_code_hook"
+
+// noticeWithin bounds how long a cluster that does not answer delays each turn of the agent.
+const noticeWithin = 3 * time.Second
+
+func serveHook(next sdk.MethodHandler) sdk.MethodHandler {
+	return func(ctx context.Context, method string, req sdk.Request) (sdk.Result, error) {
+		call, is := req.(*sdk.CallToolRequest)
+		if !is || call.Params == nil || call.Params.Name != hookTool {
+			return next(ctx, method, req)
+		}
+		event := toolset.ParseHookEvent(call.Params.Arguments)
+		if event.Name == "" {
+			return &sdk.CallToolResult{IsError: true, Content: []sdk.Content{&sdk.TextContent{
+				Text: "the hook's input has no hook_event_name; raftboard mcp config prints the settings that pass it"}}}, nil
+		}
+		text := jsonform.AppendJSON(nil, sessionOf(ctx).hook(ctx, event), true)
+		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(text)}}}, nil
+	}
+}
+
+func (s *session) hook(ctx context.Context, event toolset.HookEvent) jsonform.Object {
+	ctx, cancel := s.during(ctx, hookTool, nil)
+	defer cancel()
+	if !event.Edits() {
+		defer time.AfterFunc(noticeWithin, cancel).Stop()
+	}
+	if s.keeper != nil {
+		s.keeper.called()
+	}
+	answer, err := s.agent.Hook(ctx, event)
+	if err != nil {
+		return jsonform.Obj("systemMessage", "raftboard could not read the agent's news ("+toolset.HookTrouble(err)+"), and tries again after the next turn.")
+	}
+	return answer
+}

@@ -1,0 +1,174 @@
+package toolset
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/modeltext"
+	"raftboard/internal/workpath"
+	wirepb "raftboard/transport/pb"
+)
+
+// checkLocksWithin outlasts an election, and ends before Claude Code gives up on the hook without telling the model.
+const checkLocksWithin = 6 * time.Second
+
+// HookEvent is what the hook needs of an event of Claude Code. The rest holds the user's prompts and tool results.
+type HookEvent struct {
+	Name     string
+	subagent bool
+	dir      string
+	file     string // that a tool is about to change
+}
+
+// ParseHookEvent reads an event as Claude Code sends it, or with the path taken out of tool_input, as a hook of the
+// type mcp_tool passes it. The Name is empty if this is no event.
+func ParseHookEvent(body []byte) HookEvent {
+	type paths struct {
+		File     string `json:"file_path"`
+		Notebook string `json:"notebook_path"`
+	}
+	var in struct {
+		Name     string `json:"hook_event_name"`
+		Subagent string `json:"agent_id"`
+		Dir      string `json:"cwd"`
+		Tool     string `json:"tool_name"`
+		Input    paths  `json:"tool_input"`
+		paths
+	}
+	_ = json.Unmarshal(body, &in) // the input of another tool may have fields of other types, which stay empty
+	e := HookEvent{Name: in.Name, subagent: in.Subagent != "", dir: in.Dir}
+	if in.Name == "PreToolUse" && slices.Contains([]string{"Edit", "Write", "MultiEdit", "NotebookEdit"}, in.Tool) {
+		e.file = cmp.Or(in.Input.File, in.Input.Notebook, in.File, in.Notebook)
+	}
+	return e
+}
+
+// Edits tells whether a tool is about to change a file.
+func (e HookEvent) Edits() bool { return e.file != "" }
+
+// Hook answers an event of Claude Code. Before an edit it checks the locks, and between turns it gives the notice of
+// changed files and the line of news. It never approves an edit, so the user's own permissions still apply.
+func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) {
+	if e.Edits() {
+		return a.guardEdit(ctx, e), nil
+	}
+	// A notice is given once, so it must not go to an agent that stops, or to a subagent.
+	if e.subagent || !slices.Contains([]string{"UserPromptSubmit", "PostToolBatch", "PostToolUse"}, e.Name) {
+		return jsonform.Object{}, nil
+	}
+	var notice string
+	err := a.inLoop(ctx, func(loop *client.Loop) (err error) {
+		notice, err = loop.Notice(ctx)
+		return err
+	})
+	// The board may have no files, and the credential may reach only keys, or only read.
+	if err != nil && !errors.Is(err, client.ErrWrongMode) && !errors.Is(err, client.ErrForbidden) {
+		return nil, err
+	}
+	text := strings.TrimSpace(notice + "\n" + a.News(ctx))
+	if text == "" {
+		return jsonform.Object{}, nil
+	}
+	return e.answer("additionalContext", text), nil
+}
+
+func (e HookEvent) answer(fields ...any) jsonform.Object {
+	return jsonform.Obj("hookSpecificOutput", jsonform.Obj(append([]any{"hookEventName", e.Name}, fields...)...))
+}
+
+// guardEdit denies an edit of a file that somebody else has locked. If it cannot find out, it warns the model and the
+// user and lets the edit go on, because an outage must not stop all work on local files.
+func (a *Agent) guardEdit(ctx context.Context, e HookEvent) jsonform.Object {
+	ctx, cancel := context.WithTimeout(ctx, checkLocksWithin)
+	defer cancel()
+	lock, err := a.lockOfOthers(ctx, a.namesOf(e))
+	switch {
+	case errors.Is(err, client.ErrNotActive), errors.Is(err, client.ErrNotFound): // such a cluster or board has no locks
+	case err != nil:
+		warning := "raftboard could not check whether somebody has locked this file (" + HookTrouble(err) + "), so the edit was not refused."
+		return append(e.answer("additionalContext", warning+" Before you edit more, call bb_lock for your files."), jsonform.Obj("systemMessage", warning)...)
+	case lock != nil:
+		holder := lock.Holder
+		if me, _ := a.principal(ctx); holder == me { // without it the name is still true
+			holder = "Another session of " + holder
+		}
+		if lock.Item != "" {
+			holder += ", who works on " + lock.Item + ","
+		}
+		return e.answer("permissionDecision", "deny", "permissionDecisionReason", fmt.Sprintf("%s has locked this file on the board, with this path:\n%s\n"+
+			"Do not change it in another way. Do other work first, ask the holder with bb_send, or wait for the file: call bb_lock with its path and wait.",
+			holder, modeltext.Fence(indent(lock.Path))))
+	}
+	return jsonform.Object{}
+}
+
+// HookTrouble names a failure of the hook in one word, which holds nobody's text.
+func HookTrouble(err error) string {
+	if refused, is := errors.AsType[*client.Error](err); is {
+		return modeltext.Outcome(refused.Result)
+	}
+	return "unavailable"
+}
+
+// namesOf lists the paths under which the file of an event may be locked.
+func (a *Agent) namesOf(e HookEvent) []string {
+	if a.Dir == "" { // a node cannot see the agent's files, so it takes the working directory for the top of the tree
+		slashed := strings.NewReplacer(`\`, "/")
+		return []string{strings.TrimPrefix(path.Clean(slashed.Replace(e.file)), path.Clean(slashed.Replace(e.dir))+"/")}
+	}
+	file := e.file
+	if !filepath.IsAbs(file) {
+		file = filepath.Join(cmp.Or(e.dir, a.Dir), file)
+	}
+	names := []string{workpath.Resolve(a.Dir, file)}
+	if target, err := filepath.EvalSymlinks(file); err == nil && target != file {
+		names = append(names, workpath.Resolve(a.Dir, target))
+	}
+	return names
+}
+
+// lockOfOthers finds a lock that covers one of the paths and is held by another loop, or by another name if the agent has no loop.
+func (a *Agent) lockOfOthers(ctx context.Context, paths []string) (found *boardpb.PathLock, err error) {
+	outsideTree := !slices.ContainsFunc(paths, func(p string) bool { return !path.IsAbs(p) && !filepath.IsAbs(p) })
+	look := func(q *wirepb.LocksQuery) error {
+		q.Paths, q.Limit, found = paths, 2, nil
+		answer, _, err := a.board().Locks(ctx, q, client.ReadOptions{})
+		for _, lock := range answer.GetLocks() {
+			if lock.Path != "." || !outsideTree { // a lock on the whole tree must not keep an agent from its scratch files
+				found = lock
+			}
+		}
+		return err
+	}
+	if a.hasLoop() {
+		opened := false
+		err = a.inLoop(ctx, func(loop *client.Loop) error {
+			opened = true
+			err := look(&wirepb.LocksQuery{ExceptLoop: loop.ID()})
+			if found != nil && a.Loop == "" {
+				// The remembered loop may have ended, and the lock may be its successor's. Only a write shows that.
+				_, _ = loop.Keepalive(ctx)
+			}
+			return err
+		})
+		if opened || !errors.Is(err, client.ErrForbidden) && !errors.Is(err, client.ErrStopping) {
+			return found, err
+		}
+	}
+	me, err := a.principal(ctx)
+	if err == nil {
+		err = look(&wirepb.LocksQuery{ExceptHolder: me})
+	}
+	return found, err
+}
