@@ -23,16 +23,19 @@ func placeAmongLoops(l *boardpb.Loop) uint64 {
 	return uint64(max(0, SeenBeforeEndWallMs(l)))
 }
 
+// nameInIndex holds no NUL, which ends a name there. An imported board may have one.
+func nameInIndex(l *boardpb.Loop) string { return strings.ReplaceAll(l.Principal, "\x00", "\x01") }
+
 // followLoopName leaves the index alone for the commands and keepalives of a living loop.
 func (b *board) followLoopName(old, l *boardpb.Loop) {
 	if old != nil && l != nil && placeAmongLoops(old) == placeAmongLoops(l) {
 		return
 	}
 	if old != nil {
-		b.loopsByName.remove(old.Principal, revKey(placeAmongLoops(old), old.Id))
+		b.loopsByName.remove(nameInIndex(old), revKey(placeAmongLoops(old), old.Id))
 	}
 	if l != nil {
-		b.loopsByName.add(l.Principal, revKey(placeAmongLoops(l), l.Id))
+		b.loopsByName.add(nameInIndex(l), revKey(placeAmongLoops(l), l.Id))
 	}
 }
 
