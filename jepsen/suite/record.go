@@ -101,7 +101,8 @@ func NotTested() []string {
 		"disks that acknowledge a sync and lose it (power loss here loses only what was not synced)",
 		"memory that flips a bit in a process that runs",
 		"citations, reads at an earlier rev, phases and their conflicts, forks, exports, who read what, of files directories that are moved, notices" +
-			" and waits, of the transcript threads, mentions and digests: no workload uses them; golden scripts and cluster tests across a leader change do",
+			" and waits, of the transcript threads and digests: no workload uses them; golden scripts and cluster tests across a leader change do",
+		"the order of the line for locks, whether a refused lock was really held, locks and messages over HTTP or MCP, replies, questions and news",
 		"views in soak: no client of it reads one; author does",
 		"credentials that are revoked, expire, or reach less than everything while nodes die: with --auth token each client keeps one for the whole run",
 		"two versions of the state machine side by side: the other build of a rolling restart is the same source",

@@ -127,7 +127,11 @@ func (w *locker) take(t turn) bool {
 		defer time.AfterFunc(time.Duration(w.dice.Int64N(int64(w.pace))), func() { _ = w.c.Close() }).Stop()
 		defer w.crash()
 	}
-	if !w.lock(work, t.paths) {
+	locked := w.lock(work, t.paths)
+	if !locked { // at once, so that the client may still be withdrawing the first request
+		locked = w.lock(work, t.paths)
+	}
+	if !locked {
 		w.finish(endUnlock, nil)
 		return false
 	}
