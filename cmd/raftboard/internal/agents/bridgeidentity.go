@@ -23,7 +23,7 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 	}
 	item, err := lease.Parse(text)
 	if err != nil {
-		return nil, exitcode.Usagef("unset RAFTBOARD_LEASE, unless raftboard work or run has set it", "RAFTBOARD_LEASE holds no lease")
+		return nil, exitcode.Usagef("unset RAFTBOARD_LEASE, which only a worker should set", "RAFTBOARD_LEASE holds no lease")
 	}
 	identity := []string{"as", "token", "token-file", "cert", "key"}
 	hasCredential := cli.Getenv("RAFTBOARD_TOKEN")+cli.Getenv("RAFTBOARD_TOKEN_FILE")+cli.Getenv("RAFTBOARD_CERT") != ""
