@@ -280,9 +280,6 @@ func (l *Loop) disown(cmd *boardpb.Command, inUse func(grant) bool) {
 // giveBackAll gives back the grants that are not inUse. With a nil inUse, none is.
 func (l *Loop) giveBackAll(unawaited []grant, inUse func(grant) bool) {
 	for _, g := range unawaited {
-		if _, lock := boardpb.LockPath(g.key); lock && g.res.Renewed {
-			continue // an earlier call took it
-		}
 		if inUse == nil || !inUse(g) {
 			l.giveBack(g.key, g.res.Generation)
 		}

@@ -305,7 +305,10 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	if o.RetryAfterMs > 0 && !state.IsPathLock(o.Key) {
+	if state.IsPathLock(o.Key) {
+		return releaseLock(x, l, o.Refund)
+	}
+	if o.RetryAfterMs > 0 {
 		return postpone(x, l, o.RetryAfterMs)
 	}
 	if o.Refund && l.Attempts > 0 {

@@ -114,6 +114,7 @@ func takeLock(x *state.Txn, key string, o *boardpb.LockPaths) (l *boardpb.Lease,
 	me, item, duration := callerOf(x), o.ForClaim.GetKey(), cmp.Or(o.GetDurationMs(), state.DefaultLockMs)
 	if old := x.Lease(key); old != nil {
 		l, renewed = x.CloneLease(old), true
+		l.Attempts = max(old.Attempts, old.Attempts+1) // for releaseLock; it does not wrap around
 		switch {
 		case old.LockFor == "": // whoever took it first counts on it beyond any item
 			l.ExpiresTMs = max(EffectiveExpiry(old, x.Loop(old.Loop)), x.T()+cmp.Or(o.GetDurationMs(), old.DurationMs))

@@ -88,6 +88,17 @@ func locksOfOthers(x *state.Txn, o *boardpb.UnlockPaths) (first []*boardpb.PathL
 	return first, uint64(len(seen))
 }
 
+// releaseLock ends a lock. A refund takes back only one of its grants: a client sends that for a caller who has left,
+// and another caller in the same loop may have locked the path since.
+func releaseLock(x *state.Txn, l *boardpb.Lease, refund bool) *boardpb.Result {
+	if refund && l.Attempts > 1 {
+		x.PutLease(refunded(x, l))
+	} else {
+		endPathLock(x, l, boardpb.EndedBy_ENDED_BY_RELEASED)
+	}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: l.Key, Generation: l.Generation}
+}
+
 func endPathLock(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) {
 	l = endLease(x, l, free, cause, "")
 	emitEnd(x, boardpb.Kind_KIND_UNLOCK, l, l.Previous[0])

@@ -1,8 +1,8 @@
 package boardpb
 
 import (
-	"net/url"
 	"path"
+	"strconv"
 	"strings"
 )
 
@@ -36,6 +36,17 @@ func LockPath(key string) (lockedPath string, is bool) {
 	if !is {
 		return "", false
 	}
-	lockedPath, err := url.PathUnescape(escaped)
-	return lockedPath, err == nil
+	var text []byte
+	for i := 0; i < len(escaped); i++ {
+		c := escaped[i]
+		if c == '%' {
+			n, err := strconv.ParseUint(escaped[i+1:min(i+3, len(escaped))], 16, 8)
+			if err != nil {
+				return "", false
+			}
+			c, i = byte(n), i+2
+		}
+		text = append(text, c)
+	}
+	return string(text), true
 }

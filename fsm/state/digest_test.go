@@ -25,7 +25,7 @@ func fillLevel(m protoreflect.Message, n *int, level uint32) {
 	}
 	slices.SortFunc(byNumber, func(a, b protoreflect.FieldDescriptor) int { return cmp.Compare(a.Number(), b.Number()) })
 	for _, d := range byNumber {
-		if level < Level2 && isLevel2Field(d) {
+		if level < Level2 && (isLevel2Field(d) || isLevel3Field(d)) {
 			continue
 		}
 		if !d.IsList() {

@@ -76,19 +76,16 @@ func (c *claim) acceptLocks(ctx context.Context, res *boardpb.Result) error {
 	return ctx.Err()
 }
 
-// giveBackLocks ends the locks of a grant that nobody was told of, except those that the loop held before.
+// giveBackLocks takes back a grant that nobody was told of. A lock that another call of the loop has taken too stays.
 func (c *claim) giveBackLocks(ctx context.Context, granted *boardpb.Result) {
 	if granted.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
 		return
 	}
-	op := &boardpb.UnlockPaths{Generation: granted.Generation}
 	for _, lock := range granted.Locks {
-		if !lock.Renewed && !lock.Ended {
-			op.Paths = append(op.Paths, lock.Path)
+		op := &boardpb.Release{Key: boardpb.LockKey(lock.Path), Generation: lock.Generation, Refund: true}
+		if _, err := c.send(inprocess.Patient(ctx), c.loop, "", &boardpb.Command{Op: &boardpb.Command_Release{Release: op}}); errors.Is(err, client.ErrUnavailable) {
+			return // the locks run out
 		}
-	}
-	if len(op.Paths) > 0 {
-		_, _ = c.send(inprocess.Patient(ctx), c.loop, "", unlock(op)) // if it fails, the locks run out
 	}
 }
 
