@@ -20,7 +20,7 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 		lines = append(lines, `To take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`,
 			"Plan with bb_post and bb_steer. Before you edit a file, call bb_lock.")
 	}
-	if b.has(boardpb.Surface_SURFACE_TRANSCRIPT) {
+	if b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && b.has(boardpb.Surface_SURFACE_KV) {
 		lines = append(lines, `Write to agents, or ask "human", with bb_send.`)
 	}
 	if b.has(boardpb.Surface_SURFACE_KV) {

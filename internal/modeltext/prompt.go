@@ -82,7 +82,7 @@ func (b layout) steps(face Face, offered []string) []step {
 		{keys, "If you cannot append: `raftboard set KEY TEXT --text --if-version N` (0 creates)", "If you cannot append: bb_write with the version you read (0 creates)"},
 		{keys && items, "Post work, or a check for others: `raftboard post NEW_ITEM TEXT --text`", post},
 		{claims, "", "Before you edit a file, call bb_lock."},
-		{b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && face != GoClient, "", "Ask agents, or \"human\", with bb_send."},
+		{keys && b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && face != GoClient, "", "Ask agents, or \"human\", with bb_send."},
 		{files, "Draft in /shared_memory/NAME: `raftboard files append PATH TEXT`, `raftboard files view PATH`, `raftboard files str-replace PATH OLD NEW`",
 			"Draft together in /shared_memory/NAME: `mem_append {\"path\":PATH,\"text\":TEXT}`, `mem_view {\"path\":PATH}`, mem_str_replace"},
 		{files, "", versionRule},

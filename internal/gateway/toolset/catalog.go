@@ -95,6 +95,9 @@ func (s Set) Tools() []Tool { return s.OfferedBy(nil) }
 // OfferedBy lists the set without the tools of features that a board has turned off.
 func (s Set) OfferedBy(settings *boardpb.BoardSettings) []Tool {
 	return slices.DeleteFunc(slices.Clone(s.catalog.tools), func(t Tool) bool {
-		return slices.Contains(settings.GetWithout(), t.surface) || t.toolset&s.chosen != t.toolset
+		// A board without keys offers no bb_ tool for messages either, and leaves those to the toolset transcript.
+		needsKeys := t.surface == boardpb.Surface_SURFACE_TRANSCRIPT && t.toolset == 0
+		return slices.Contains(settings.GetWithout(), t.surface) || needsKeys && slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) ||
+			t.toolset&s.chosen != t.toolset
 	})
 }

@@ -11,7 +11,6 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/concurrent"
 	"raftboard/internal/fence"
 	"raftboard/internal/inprocess"
@@ -34,10 +33,8 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if len(in.Keys) > 0 && in.Pattern != "" {
 		return nil, badInput("give keys or a pattern, not both")
 	}
-	for _, key := range in.Keys {
-		if why := state.CheckKey(key); why != "" {
-			return nil, badInput("%.64q is no key: %s", key, why)
-		}
+	if slices.ContainsFunc(in.Keys, isPattern) {
+		return nil, badInput("keys takes no wildcards; give one pattern instead")
 	}
 	slices.Sort(in.Keys)
 	in.Keys, in.Pattern = slices.Compact(in.Keys), cmp.Or(in.Pattern, "**")
@@ -164,7 +161,7 @@ func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary 
 	counts := map[string]int{}
 	for _, key := range in.Keys {
 		if item := found[key]; item == nil {
-			unknown = append(unknown, key)
+			unknown = append(unknown, fence.Line(preview(key)))
 		} else if counts[item.Status.Word()]++; !in.leavesOut(item) {
 			items = append(items, item)
 		}

@@ -27,15 +27,16 @@ func (m *model) do(key, result string) {
 func TestAPlanIsPostedWholeOrNotAtAll(t *testing.T) {
 	run(t, func(t *testing.T, ann, bob *model) {
 		for _, bad := range []struct{ outcome, want, item string }{
-			{"bad_key", `item 301 of 301`, `{"key":"claims/a b","text":"t"}`},
-			{"undeclared_namespace", `facts/a.*claims/\*`, `{"key":"facts/a","text":"t"}`},
+			{"bad_request", `item 301 of 301`, `{"key":"claims/a b","text":"t"}`},
+			{"undeclared_namespace", `jobs/a.*claims/\*`, `{"key":"jobs/a","text":"t"}`},
+			{"wrong_mode", `item 301 of 301: namespace facts`, `{"key":"facts/a","text":"t"}`},
 			{"bad_request", `assignee`, `{"key":"claims/a","text":"t","for":"no name"}`},
 			{"bad_request", `priority`, `{"key":"claims/a","text":"t","priority":10}`},
 			{"not_found", `claims/a needs claims/typo`, `{"key":"claims/a","text":"t","needs":["claims/typo"]}`},
 			{"bad_request", `claims/a -> claims/b -> claims/a`, `{"key":"claims/a","text":"t","needs":["claims/b"]},{"key":"claims/b","text":"t","after":["claims/a"]}`},
 		} {
 			text := ann.call(bad.outcome, `.*`, "%s", chain(300, ","+bad.item))
-			wantMatch(t, text, bad.want, `nothing was posted`, `bb_post`)
+			wantMatch(t, text, bad.want, `nothing was posted`)
 		}
 		ann.call("ok", `^0 ready, 0 held, 0 blocked`, `bb_claims`)
 		ann.call("ok", `^posted 30 items`, "%s", chain(30, ""))

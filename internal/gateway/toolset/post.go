@@ -10,15 +10,18 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 
-// namedItems is how many keys one sentence of an answer lists.
-const namedItems = 20
+const (
+	// namedItems is how many keys one sentence of an answer lists.
+	namedItems = 20
+	// One commit takes so many items. A list of at most surelyOneCommit bytes is also within its limits of size and of needs.
+	itemsPerCommit, surelyOneCommit = 256, 16 << 10
+	lastPriority                    = 9
+)
 
 const itemList = `{"type":"array","items":{"type":"object","properties":{"key":{"type":"string","description":"such as claims/a"},` +
 	`"text":{"type":"string","description":"the task"},"needs":` + aList + `,"after":` + aList + `,"priority":{"type":"integer","description":"0 (first) to 9"},` +
@@ -41,8 +44,8 @@ func priorityOf(n *float64) (*uint32, error) {
 	if n == nil {
 		return nil, nil
 	}
-	if *n < 0 || *n > state.LastPriority {
-		return nil, badInput("priority is %g; give 0 (first) to %d (last)", *n, state.LastPriority)
+	if *n < 0 || *n > lastPriority {
+		return nil, badInput("priority is %g; give 0 (first) to %d (last)", *n, lastPriority)
 	}
 	return new(uint32(*n)), nil
 }
@@ -88,18 +91,13 @@ func (a *Agent) warnOfAbsentAssignees(ctx context.Context, names []string) (out 
 	return out
 }
 
-// checkItems refuses what the board would, because a long list takes several commits and the board checks each alone.
-// It also refuses a key that stands for other work already. It returns the items that exist, with their statuses.
+// checkItems also refuses a key that stands for other work already. It returns the items that exist, with their statuses.
 func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing []string, err error) {
-	settings, err := a.settings(ctx)
-	if err != nil {
+	if err := tryItems(inprocess.Patient(ctx), a.board(), items); err != nil {
 		return nil, err
 	}
 	keys := make([]string, len(items))
 	for i, item := range items {
-		if r := checkItem(item, settings); r != nil {
-			return nil, &client.ItemError{Index: i, Err: &client.Error{Result: r}}
-		}
 		keys[i] = item.Key
 	}
 	found, err := itemsByKey(ctx, a.board(), keys)
@@ -120,19 +118,36 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 	return existing, err
 }
 
-func checkItem(item *boardpb.Item, settings *boardpb.BoardSettings) *boardpb.Result {
-	alone := proto.CloneOf(item)
-	alone.Needs, alone.After = slices.Compact(slices.Sorted(slices.Values(item.Needs))), slices.Compact(slices.Sorted(slices.Values(item.After)))
-	if r := board.Check(&boardpb.Command{Board: "default", Actor: &boardpb.Actor{Principal: "anybody"}, IdempotencyKey: "check",
-		Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{alone}}}}); r != nil {
-		return r
+// tryItems asks the board what it would refuse of a list that may take several commits, because it checks each commit alone.
+func tryItems(ctx context.Context, b *client.Board, items []*boardpb.Item) error {
+	if len(items) <= itemsPerCommit && proto.Size(&boardpb.Enqueue{Items: items}) <= surelyOneCommit {
+		return nil
 	}
-	for _, ns := range settings.GetNamespaces() {
-		if p, _ := state.ParsePattern(ns.Pattern); ns.Mode == boardpb.Mode_MODE_LEASED && p.Match(item.Key) {
-			return nil
+	triedKeys, triedNames := map[string]bool{}, map[string]bool{"": true}
+	try := func(item *boardpb.Item) (err error) {
+		if isPattern(item.Key) {
+			return badInput("the key of an item takes no wildcards")
+		}
+		for _, key := range append([]string{item.Key}, item.After...) {
+			if !triedKeys[key] { // the read refuses a malformed key, and one outside the namespaces of items or the token's reach
+				if _, _, err = b.Queue(ctx, key, client.ReadOptions{}); err != nil {
+					return err
+				}
+			}
+			triedKeys[key] = true
+		}
+		if !triedNames[item.Assignee] {
+			_, err = b.Edit(ctx, client.Selection{Keys: []string{item.Key}, DryRun: true}, client.Changes{Assignee: &item.Assignee})
+		}
+		triedNames[item.Assignee] = true
+		return err
+	}
+	for i, item := range items {
+		if err := try(item); err != nil {
+			return &client.ItemError{Index: i, Err: err}
 		}
 	}
-	return &boardpb.Result{Code: boardpb.Code_CODE_UNDECLARED_NAMESPACE, Key: item.Key, Message: "this board has no work items under a key like " + item.Key}
+	return nil
 }
 
 // refusePost says which item was refused, and how much of the list is on the board.
