@@ -202,11 +202,16 @@ func toolOffer(t *testing.T) offer {
 	}
 	o := offer{column: "tool", options: map[string][]string{}}
 	for _, tool := range set.Tools() {
-		var schema objectSchema
+		var schema struct {
+			Properties map[string]struct{ Items objectSchema }
+		}
 		if err := json.Unmarshal(tool.InputSchema, &schema); err != nil {
 			t.Fatal(err)
 		}
 		o.options[tool.Name] = slices.Collect(maps.Keys(schema.Properties))
+		for _, property := range schema.Properties { // bb_post has the options in each of its items
+			o.options[tool.Name] = slices.AppendSeq(o.options[tool.Name], maps.Keys(property.Items.Properties))
+		}
 		o.needRow = append(o.needRow, tool.Name)
 	}
 	return o
