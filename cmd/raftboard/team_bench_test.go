@@ -16,6 +16,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/bench"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	"raftboard/internal/gateway/mcp"
 )
 
@@ -182,9 +183,9 @@ func (t *benchTeam) reachEach(what, tool string, round int, settle, gap time.Dur
 		answers <- answer{i, time.Now(), err}
 		return a.await(ctx, tool, "\x00")
 	})()
-	time.Sleep(settle)
+	t.letPass(settle)
 	for i, a := range t.agents {
-		time.Sleep(gap)
+		t.letPass(gap)
 		began := time.Now()
 		var err error
 		if what == "cancel" {
@@ -206,6 +207,9 @@ func (t *benchTeam) reachEach(what, tool string, round int, settle, gap time.Dur
 	return took
 }
 
+// letPass waits in real time, which only the benchmark does: its test asks for no pause.
+func (s *scale) letPass(d time.Duration) { s.check(concurrent.Sleep(s.b.Context(), d)) }
+
 // idle reports the CPU time of all nodes, in percent of one core.
 func (s *steeringBench) idle(agents int, window time.Duration) {
 	spent := func() (sum time.Duration) {
@@ -217,9 +221,9 @@ func (s *steeringBench) idle(agents int, window time.Duration) {
 		return sum
 	}
 	measure := func(name string) {
-		time.Sleep(window / 10)
+		s.letPass(window / 10)
 		before, began := spent(), time.Now()
-		time.Sleep(window)
+		s.letPass(window)
 		s.b.ReportMetric(100*(spent()-before).Seconds()/time.Since(began).Seconds(), "%core-"+name)
 	}
 	measure("no-agents")
