@@ -241,6 +241,9 @@ func leavesOne(r *history.Applied, op any, res *boardpb.Result) []must {
 	case *boardpb.Command_Fail, *boardpb.TxnOp_Fail:
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_FAIL}, res.Generation
 	case *boardpb.Command_Release, *boardpb.TxnOp_Release:
+		if _, isLock := pathOfKey(res.Key); isLock && r.Command.GetRelease().GetRefund() {
+			return nil // it ends the lock only if the loop has not locked the path again; K5 and K6 judge that
+		}
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_RELEASE, boardpb.Kind_KIND_UNLOCK}, res.Generation
 	case *boardpb.Command_Reopen:
 		m.kinds, m.generation = []boardpb.Kind{boardpb.Kind_KIND_REOPEN}, res.Generation

@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
@@ -80,8 +81,9 @@ func (e *evidence) locks() []Finding {
 
 // Locks checks the locks on paths. K1: two loops never hold overlapping paths in the board's order. K2: a request
 // gets all of its paths or none. K3: a lock's generation is above that of every earlier lock on an overlapping path.
-// K4: a lock for an item ends in the commit that ends the item's lease. K5: two clients believe that they hold
-// overlapping paths only if the earlier one was paused or had its lock taken away. K6: nothing is held or awaited at the end.
+// K4: a lock for an item ends in the commit that ends the item's lease. K5: a client believes in a lock that has ended,
+// or beside another's belief in an overlapping one, only if it was paused or had its lock taken away.
+// K6: nothing is held or awaited at the end.
 func Locks(h *history.History, a *Order) (map[State]int, []Finding) {
 	events := eventsOf(h)
 	acc := newLockAccount(h.Run.Board, a, events)
@@ -285,6 +287,26 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 		locks[leaseName{l.grant.Key, l.grant.Generation}] = l
 	}
 	drifts := slices.ContainsFunc(h.Faults, func(f history.Fault) bool { return f.Nemesis == "N12" })
+	heard := map[spot]time.Duration{} // when a watcher was first told of each end, which had happened by then
+	for _, t := range h.Feed {
+		if t.Event.GetKind() == boardpb.Kind_KIND_UNLOCK && t.At > 0 {
+			heard[spotOf(t.Event)] = min(cmp.Or(heard[spotOf(t.Event)], t.At), t.At)
+		}
+	}
+	excused := func(c claim, by time.Duration) bool {
+		return by <= 0 || c.Paused || drifts && float64(by) <= epsilon*float64(c.Duration) ||
+			locks[leaseName{c.Key, c.Generation}].takenAway(a, acc.itemEnds)
+	}
+	for _, c := range claims {
+		l := locks[leaseName{c.Key, c.Generation}]
+		if l == nil || l.end == nil || heard[spotOf(l.end)] == 0 {
+			continue
+		}
+		if late := knew(c.Belief) - max(c.From, heard[spotOf(l.end)]); !excused(c, late) {
+			found = append(found, violation("K5", "%s believed that it held %q (generation %d) for %v after that lock had ended at rev %d (%v)",
+				c.Client, c.path, c.Generation, late, l.end.Rev, l.end.Cause))
+		}
+	}
 	slices.SortStableFunc(claims, func(b, c claim) int { return cmp.Compare(b.From, c.From) })
 	for i, first := range claims {
 		for _, second := range claims[i+1:] {
@@ -296,11 +318,7 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 			if second.Generation < first.Generation { // its answer was slow
 				older = second
 			}
-			switch {
-			case overlap <= 0 || first.Client == second.Client || !first.path.overlaps(second.path):
-			case older.Paused || locks[leaseName{older.Key, older.Generation}].takenAway(a, acc.itemEnds):
-			case drifts && float64(overlap) <= epsilon*float64(older.Duration):
-			default:
+			if first.Client != second.Client && first.path.overlaps(second.path) && !excused(older, overlap) {
 				found = append(found, violation("K5", "%s believed that it held %q (generation %d), and %s %q (generation %d), for %v from %v on",
 					first.Client, first.path, first.Generation, second.Client, second.path, second.Generation, overlap, second.From))
 			}

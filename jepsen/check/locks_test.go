@@ -152,12 +152,16 @@ func TestEachRuleOfLocksCatchesItsFault(t *testing.T) {
 		"a lock outlives an expiry":      {run: func(r *lockRun) { r.locksForItem().itemExpires().unlocks("w1", 1, "a") }, want: "K4"},
 		"locking again unbinds the lock": {run: func(r *lockRun) { r.locksForItem().asks("w1", granted, nil, "a").completes().unlocks("w1", 1, "a") }},
 		"two believe at once":            {run: func(r *lockRun) { succeeds(r.locks("w1", 1, "a").unlocks("w3", 1, "a")) }, want: "K5"},
-		"two believe after a force":      {run: func(r *lockRun) { succeeds(r.locks("w1", 1, "a").unlocks("operator", 1, "a")) }},
-		"two believe after a cancel":     {run: func(r *lockRun) { succeeds(r.locksForItem().cancels().ends(1, "a")) }, met: check.LockItemCancelled},
-		"two believe after a pause":      {run: func(r *lockRun) { succeeds(r.locks("w1", 1, "a").unlocks("w3", 1, "a")).h.Beliefs[1].Paused = true }},
-		"a lock never ends":              {run: func(r *lockRun) { r.locks("w1", 1, "a") }, want: "K6"},
-		"a request still waits":          {run: func(r *lockRun) { r.h.Ops[0].Result.Seen = []history.Seen{{Key: "a"}} }, want: "K6"},
-		"nobody looks at the end":        {run: func(r *lockRun) { r.h.Ops = nil }, want: "G7"},
+		"one believes in an ended lock": {want: "K5",
+			run: func(r *lockRun) {
+				r.locks("w1", 1, "a").unlocks("w1", 1, "a").believes("w1", "a", 1, 10, 30).h.Feed[1].At = 20
+			}},
+		"two believe after a force":  {run: func(r *lockRun) { succeeds(r.locks("w1", 1, "a").unlocks("operator", 1, "a")) }},
+		"two believe after a cancel": {run: func(r *lockRun) { succeeds(r.locksForItem().cancels().ends(1, "a")) }, met: check.LockItemCancelled},
+		"two believe after a pause":  {run: func(r *lockRun) { succeeds(r.locks("w1", 1, "a").unlocks("w3", 1, "a")).h.Beliefs[1].Paused = true }},
+		"a lock never ends":          {run: func(r *lockRun) { r.locks("w1", 1, "a") }, want: "K6"},
+		"a request still waits":      {run: func(r *lockRun) { r.h.Ops[0].Result.Seen = []history.Seen{{Key: "a"}} }, want: "K6"},
+		"nobody looks at the end":    {run: func(r *lockRun) { r.h.Ops = nil }, want: "G7"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newLockRun()

@@ -122,7 +122,7 @@ func lockRules() []Rule {
 		{"K2", "a request gets all of its paths in one commit, or none"},
 		{"K3", "a lock's generation is above that of every earlier lock on an overlapping path"},
 		{"K4", "a lock for an item ends in the commit that ends the item's lease"},
-		{"K5", "two clients believe that they hold overlapping paths only if one was paused, or an operator took its lock or its item"},
+		{"K5", "a client believes in a lock that has ended, or that overlaps another's, only if it was paused or an operator took its lock or its item"},
 		{"K6", "no path is held or awaited at the end"},
 	}
 }

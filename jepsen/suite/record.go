@@ -7,6 +7,12 @@ import "raftboard/jepsen/report"
 func Record() []report.Found {
 	return []report.Found{
 		{
+			When: "2026-12-26", How: "locks × slow,one-way, sim", Seed: 3, Commit: "ee0e047",
+			What:    "a caller gave up as its wait was granted and locked the path again, and the client then released the path under it",
+			Fixed:   "A client that withdraws an abandoned request for a lock takes back only that grant, so a later lock of the same path stays.",
+			Command: "go test ./fsm -run Golden/path-locks",
+		},
+		{
 			When: "2026-12-17", How: "transcript × partition,kill,pause, sim", Seed: 17, Commit: "ecb2913",
 			What:    "a support without grounds gained them when the proposal it cites, which had been taken back, left the window of 30 messages",
 			Fixed:   "A retracted message supports nothing, even after it has left the window of 30 messages.",
