@@ -21,8 +21,9 @@ type Locks struct{ Workers int }
 
 const (
 	forceLocksMost = 2 * time.Second
-	// lockedMost is how long locks may outlast the load: a wait, an item's lease and the grace of an election.
-	lockedMost = 30 * time.Second
+	// lockedMost is how long locks may outlast the load: a wait, the grace of an election, and the 60 s of a lock
+	// that its loop took for one item and again for another, which binds it to neither.
+	lockedMost = 90 * time.Second
 )
 
 // Name implements Workload.
