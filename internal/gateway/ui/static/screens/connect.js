@@ -42,7 +42,7 @@ function snippets({ board, cluster, counts }, secret) {
   const curl = ["curl", tls && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
   return {
     "First, set the environment": environment.filter(Boolean).join("\n"),
-    "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} > .mcp.json   # or codex, cursor, vscode`,
+    "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge   # or codex, gemini, opencode, cursor`,
     "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
     HTTP: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,
     Python: 'import raftboard\n\nraftboard.Board().append("facts/hello", "world")',
