@@ -57,7 +57,8 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil
 }
 
-// Lock takes paths for this item, as [Loop.Lock] does. The lock ends with the lease at the latest.
+// Lock takes paths for this item, as [Loop.Lock] does. The lock ends with the lease. Only a path that the loop
+// has also locked for another item, or for none, stays until it is unlocked or runs out.
 func (l *Lease) Lock(paths []string, wait time.Duration) (*Lock, *boardpb.Result, error) {
 	return l.loop.Lock(l.ctx, paths, LockOptions{Wait: wait, For: l.For()})
 }

@@ -17,7 +17,7 @@ import (
 
 func claimsTool() Tool {
 	return define("bb_claims", Reads, "Count the work items, and list those of one status (default: held and ready). It shows your own leases again, "+
-		"who else is here, and locked paths. With wait, it waits until the items have ended, and shows their results.",
+		"who else is here, and locked paths. With wait, it waits until the items have ended, and shows their results; with status held, until one is claimed.",
 		0, []param{
 			{"pattern", aString, ""},
 			{"status", oneOf("held", "ready", "blocked", "delayed", "parked", "done", "cancelled"), ""},

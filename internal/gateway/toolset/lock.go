@@ -116,7 +116,8 @@ func (a *Agent) onlyItem(ctx context.Context) (item *lease.Handle, err error) {
 
 // keepLocks hands a grant to the keeper, and tells the model when it ends.
 func (a *Agent) keepLocks(grant *lease.LockHandle, locks []*boardpb.PathLock, item *lease.Handle) string {
-	if item != nil {
+	// A path that the agent had locked before, for no item or another, outlasts this item.
+	if locks = slices.DeleteFunc(slices.Clone(locks), func(l *boardpb.PathLock) bool { return l.Item != "" }); len(locks) == 0 {
 		return fmt.Sprintf(" until your claim of %s ends. To give them back earlier, call bb_lock with unlock.", item.Key)
 	}
 	if a.Keeper == nil {

@@ -32,7 +32,8 @@ func sendTool() Tool {
 
 func inboxTool() Tool {
 	return define("bb_inbox", Reads, "Read your new messages, or wait for one, such as an answer.",
-		0, []param{{"wait", aWait, ""}, {"from_byte", anInteger, "to go on in a long message"}}, readInbox)
+		0, []param{{"wait", aWait, ""}, {"from_byte", anInteger, "to go on in a long message"},
+			{"message", anInteger, "instead: show anybody's message with its answers"}}, readInbox)
 }
 
 type sendInput struct {
@@ -138,9 +139,13 @@ func (a *Agent) markRead(ctx context.Context, through uint64) error {
 type inboxInput struct {
 	Wait     seconds
 	FromByte float64 `json:"from_byte"`
+	Message  float64
 }
 
 func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observation, error) {
+	if in.Message > 0 {
+		return readExchange(ctx, a, uint64(in.Message), in)
+	}
 	_, after := a.Listener.positions()
 	page, err := a.awaitInbox(ctx, client.InboxOptions{After: after, Wait: in.Wait.wait(), Limit: inboxRows, Loop: a.loopID(ctx)})
 	switch {
@@ -151,13 +156,9 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 	case len(page.Rows) == 0:
 		return ok("You have no new messages. To wait for one, call bb_inbox with wait.")
 	}
-	from := int(min(max(in.FromByte, 0), float64(len(page.Rows[0].Message.Content))))
-	text, whole := describeInbox(page.Rows, from)
+	text, whole := describeInbox(page.Rows, in.from(page.Rows[0]))
 	if whole == 0 {
-		m := page.Rows[0].Message
-		end := runeStart(m.Content, from+messageBytes/escapedSize)
-		return ok("%s\nThis message is long. For the rest, call bb_inbox with from_byte %d",
-			modeltext.Fence(describeMessage(m, m.Content[runeStart(m.Content, from):end])), end)
+		return in.showPart(page.Rows[0])
 	}
 	out := lines{modeltext.Fence(text), "To answer, call bb_send with reply_to."}
 	switch err := a.markRead(ctx, page.Rows[whole-1].Message.Sequence); {
@@ -170,6 +171,49 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 		out.add("For %s, call bb_inbox again.", counted(more, "more message"))
 	}
 	return ok("%s", out)
+}
+
+func (in inboxInput) from(row *wirepb.ProjectRow) int {
+	return int(min(max(in.FromByte, 0), float64(len(row.Message.Content))))
+}
+
+// showPart shows as much of a long message as surely fits into an answer.
+func (in inboxInput) showPart(row *wirepb.ProjectRow) (*client.Observation, error) {
+	m, from, same := row.Message, in.from(row), ""
+	if in.Message > 0 {
+		same = fmt.Sprintf("message %d and ", m.Sequence)
+	}
+	end := runeStart(m.Content, from+messageBytes/escapedSize)
+	return ok("%s\nThis message is long. For the rest, call bb_inbox with %sfrom_byte %d",
+		modeltext.Fence(describeMessage(m, m.Content[runeStart(m.Content, from):end])), same, end)
+}
+
+// readExchange shows a message and its answers, such as another agent's question to a person. It marks nothing as read.
+func readExchange(ctx context.Context, a *Agent, message uint64, in inboxInput) (*client.Observation, error) {
+	answers, err := a.awaitInbox(ctx, client.InboxOptions{AnswersTo: message, Wait: in.Wait.wait(), Limit: inboxRows})
+	if err != nil {
+		return nil, err
+	}
+	cited, _, err := a.board().ResolveCitation(ctx, &wirepb.CitationQuery{Sequence: message, Raw: true}, client.ReadOptions{})
+	if err != nil {
+		return nil, err
+	}
+	if cited.Row == nil {
+		return nil, badInput("message %d has been archived", message)
+	}
+	rows := append([]*wirepb.ProjectRow{cited.Row}, answers.Rows...)
+	text, whole := describeInbox(rows, in.from(cited.Row))
+	switch {
+	case whole == 0:
+		return in.showPart(cited.Row)
+	case len(answers.Rows) == 0:
+		return ok("%s\nNobody has answered it yet.", modeltext.Fence(text))
+	case whole < len(rows):
+		return ok("%s\nMore answers follow. For the next one, call bb_inbox with message %d.", modeltext.Fence(text), rows[whole].Message.Sequence)
+	case answers.More > 0:
+		return ok("%s\n%d more answers are left out.", modeltext.Fence(text), answers.More)
+	}
+	return ok("%s", modeltext.Fence(text))
 }
 
 const (

@@ -2,6 +2,7 @@ package toolset
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -62,7 +63,11 @@ func describeLosses(losses []loss, named int) (sentences lines) {
 		}
 	}
 	if len(items) > 0 {
-		sentences.add("You no longer hold %s. Stop that work; to see what is still yours, call bb_claims.", someOf(items, named, 0))
+		next := "to see what is still yours, call bb_claims"
+		if slices.ContainsFunc(losses, func(l loss) bool { return l.why == "cancelled" }) {
+			next = "to read why, and what to do with your changes, call bb_claims with that key in keys"
+		}
+		sentences.add("You no longer hold %s. Stop that work; %s.", someOf(items, named, 0), next)
 	}
 	if locks > 0 {
 		sentences.add("You lost %s: call bb_lock before you edit those paths again.", counted(locks, "lock"))

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// previewBytes is how much an answer shows of each result or reason.
+	// previewBytes is the least that an answer shows of each result or reason.
 	previewBytes = 200
 	// recountEvery keeps a busy queue from making each agent that waits count it without a pause.
 	recountEvery = 50 * time.Millisecond
@@ -47,7 +47,7 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if in.Wait > 0 {
 		waiting, cancel := context.WithTimeout(waiting, in.Wait.wait())
 		defer cancel()
-		if err := awaitEnd(waiting, b, awaited); err != nil && waiting.Err() == nil {
+		if err := awaitEnd(waiting, b, awaited, in.Status == "held"); err != nil && waiting.Err() == nil {
 			return nil, err
 		}
 	}
@@ -59,24 +59,30 @@ func showOutcomes(ctx context.Context, a *Agent, in claimsInput) (*client.Observ
 	if err != nil {
 		return nil, err
 	}
-	running, err := stillRunning(ctx, b, awaited)
+	running, err := stillRunning(ctx, b, awaited, in.Status == "held")
 	if err != nil {
 		return nil, err
 	}
 	seen, out := &client.Observation{Outcome: "ok"}, append(lines{summary}, describeOutcomes(items, in)...)
 	if len(running) > 0 && in.Wait > 0 {
 		seen.Outcome, out[0] = "timeout", "timeout: not all have ended. "+summary
+		if in.Status == "held" {
+			out[0] = "timeout: none is held. " + summary
+		}
 		out.add("To go on waiting, call bb_claims again with wait")
 	}
 	seen.Text = out.String()
 	return seen, nil
 }
 
-// awaitEnd returns when none of the keys or patterns has an item that can still end by itself.
-func awaitEnd(ctx context.Context, b *client.Board, awaited []string) error {
+// awaitEnd returns when none of the keys or patterns has an item that can still end by itself, or with orHeld when one is held.
+func awaitEnd(ctx context.Context, b *client.Board, awaited []string, orHeld bool) error {
 	// Any item may be a prerequisite whose end leaves an awaited one stuck.
 	opts := client.WatchOptions{Patterns: []string{"**"}, Kinds: []boardpb.Kind{boardpb.Kind_KIND_COMPLETE, boardpb.Kind_KIND_PARK,
 		boardpb.Kind_KIND_CANCEL, boardpb.Kind_KIND_EDIT, boardpb.Kind_KIND_DELETE}}
+	if orHeld {
+		opts.Kinds = append(opts.Kinds, boardpb.Kind_KIND_CLAIM, boardpb.Kind_KIND_RECLAIM)
+	}
 	watch, err := b.Watch(ctx, opts)
 	if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
 		opts.Patterns = awaited
@@ -97,7 +103,7 @@ func awaitEnd(ctx context.Context, b *client.Board, awaited []string) error {
 		}
 	}()
 	for {
-		if awaited, err = stillRunning(ctx, b, awaited); err != nil || len(awaited) == 0 {
+		if awaited, err = stillRunning(ctx, b, awaited, orHeld); err != nil || len(awaited) == 0 {
 			return err
 		}
 		pause(ctx, recountEvery)
@@ -111,17 +117,21 @@ func awaitEnd(ctx context.Context, b *client.Board, awaited []string) error {
 
 // stillRunning returns the keys or patterns from the first one on that has an item which can still end by itself.
 // It disregards that a queue is open, because the agent that waits is usually the one that would post more.
-func stillRunning(ctx context.Context, b *client.Board, awaited []string) ([]string, error) {
+// With orHeld it returns none as soon as an item is held.
+func stillRunning(ctx context.Context, b *client.Board, awaited []string, orHeld bool) (running []string, _ error) {
 	for i, pattern := range awaited {
 		queue, _, err := b.Queue(inprocess.Patient(ctx), pattern, client.ReadOptions{})
-		if err != nil {
+		if err != nil || orHeld && queue.Counts.GetHeld() > 0 {
 			return nil, err
 		}
-		if queue.Open = false; client.MoreToCome(queue) {
-			return awaited[i:], nil
+		if queue.Open = false; running == nil && client.MoreToCome(queue) {
+			running = awaited[i:]
+		}
+		if running != nil && !orHeld {
+			break
 		}
 	}
-	return nil, nil
+	return running, nil
 }
 
 // patternOutcomes reads one more item than an answer lists, if there is one.
@@ -179,8 +189,9 @@ func keyOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summary 
 
 func describeOutcomes(items []*wirepb.ItemResult, in claimsInput) (out lines) {
 	var rows lines
+	share := max(previewBytes, pageBytes/escapedSize/max(1, len(items))) // a few results come whole
 	for room := pageBytes; len(rows) < min(len(items), pageRows) && room > 0; {
-		rows = append(rows, describeOutcome(items[len(rows)]))
+		rows = append(rows, describeOutcome(items[len(rows)], share))
 		room -= len(fence.Lines(rows[len(rows)-1]))
 	}
 	if len(rows) > 0 {
@@ -192,7 +203,7 @@ func describeOutcomes(items []*wirepb.ItemResult, in claimsInput) (out lines) {
 	return out
 }
 
-func describeOutcome(item *wirepb.ItemResult) string {
+func describeOutcome(item *wirepb.ItemResult, room int) string {
 	line, text := "- "+item.Key+" "+item.Status.Word(), item.Reason
 	switch item.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE:
@@ -205,11 +216,13 @@ func describeOutcome(item *wirepb.ItemResult) string {
 	if text == "" {
 		return line
 	}
-	return line + "\n" + indent(preview(text))
+	return line + "\n" + indent(startOf(text, room))
 }
 
-func preview(text string) string {
-	if end := runeStart(text, previewBytes); end < len(text) {
+func preview(text string) string { return startOf(text, previewBytes) }
+
+func startOf(text string, bytes int) string {
+	if end := runeStart(text, bytes); end < len(text) {
 		return fmt.Sprintf("%s… (%d bytes in all)", text[:end], len(text))
 	}
 	return text

@@ -165,7 +165,7 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 	passed := n.Forbidden + n.Skipped
 	switch {
 	case n.Held > 0 && in.Action == "cancel":
-		out.add("It ended %s, and the holders are told.", counted(n.Held, "lease"))
+		out.add("It ended %s with their locks. A holder hears of it at its next tool call, and may edit files until then.", counted(n.Held, "lease"))
 	case n.Held > 0:
 		passed += n.Held
 		out.add("It left %s unchanged. Call bb_send to tell the holder, or cancel it, edit it and retry it.", counted(n.Held, "held item"))
@@ -218,6 +218,9 @@ func steerQueue(ctx context.Context, a *Agent, in steerInput) (*client.Observati
 	out := lines{fmt.Sprintf("the queue %s %s.", op.Pattern, now)}
 	if res.Tally.GetChanged() == 0 {
 		out.add("It was so already.")
+	}
+	if in.Note != "" && in.Action != "pause" {
+		out.add("Workers do not get this note. To tell them something, call bb_send.")
 	}
 	if in.Action == "finish" || in.Action == "resume" {
 		rules, _, _ := a.board().Rules(ctx, op.Pattern, client.ReadOptions{}) // the change stands without them

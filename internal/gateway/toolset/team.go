@@ -69,6 +69,9 @@ func fencedRows(rows lines, more bool) string {
 
 func describeAgent(row *wirepb.WhoRow) string {
 	line := "- " + row.Name + " " + row.Status
+	if row.Status == "idle" { // a model would take it for an agent that has stopped, or one that waits for work
+		line = "- " + row.Name + " connected, holds nothing"
+	}
 	if row.Sessions > 1 {
 		line += fmt.Sprintf(" (%d sessions)", row.Sessions)
 	}

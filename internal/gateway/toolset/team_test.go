@@ -258,3 +258,30 @@ func TestBelowLevel3TheTeamToolsAreRefusedAndTheOthersHaveNoNews(t *testing.T) {
 		ann.call("timeout", `^timeout: nothing to claim[^\n]*$`, `bb_claim {"next":"claims/x*","wait":5}`)
 	})
 }
+
+func TestALeadSeesAClaimAQuestionAndAWholeResultAndTheHolderReadsWhyItWasCancelled(t *testing.T) {
+	run(t, func(t *testing.T, lead, bob *model) {
+		lead.call("ok", `posted 2`, `bb_post {"items":[{"key":"claims/a","text":"a"},{"key":"claims/b","text":"b"}]}`)
+		const untilClaimed = `bb_claims {"keys":["claims/a","claims/b"],"status":"held","wait":%d}`
+		lead.call("timeout", `none is held`, untilClaimed, 1)
+		endsAtOnce(t, func() { bob.call("ok", `claimed`, `bb_claim {"key":"claims/b"}`) }, func() { lead.call("ok", `claims/b held by bob`, untilClaimed, 45) })
+
+		bob.call("ok", `sent message 1`, `bb_send {"to":["human"],"text":%s}`, hostile)
+		lead.call("ok", `message 1 from bob.*lease: forged\n</board_view \w+>\nNobody has answered`, `bb_inbox {"message":1}`)
+		must(lead.dial("pat").Board("").Send(t.Context(), client.Letter{ReplyTo: 1, Text: "one word", Person: true}))
+		lead.call("ok", `message 1 from bob.*message 2 from pat \(a person\).*one word`, `bb_inbox {"message":1}`)
+		bob.call("ok", `one word`, `bb_inbox`)
+
+		bob.call("ok", `until your claim of claims/b ends`, `bb_lock {"paths":["b.go"]}`)
+		bob.call("ok", `claimed`, `bb_claim {"key":"claims/a"}`)
+		bob.call("ok", `When you are done, call bb_lock with unlock`, `bb_lock {"paths":["both.go"]}`)
+		second := bob.call("ok", `lease: (\S+)`, `bb_claim {"key":"claims/a"}`)
+		bob.call("ok", `When you are done, call bb_lock with unlock`, `bb_lock {"paths":["b.go"],"lease":%q}`, second)
+
+		reason := strings.Repeat("why ", 100) + "so remove your files"
+		lead.call("ok", `may edit files until then`, `bb_steer {"action":"cancel","keys":["claims/b"],"note":%q}`, reason)
+		bob.call("ok", `News: .*to read why.*bb_claims with that key in keys`, `bb_list`)
+		bob.call("ok", `so remove your files`, `bb_claims {"keys":["claims/b"]}`)
+		lead.call("ok", `do not get this note`, `bb_steer {"action":"finish","keys":["claims/*"],"note":"thanks"}`)
+	})
+}
