@@ -260,7 +260,8 @@ func TestBelowLevel3TheTeamToolsAreRefusedAndTheOthersHaveNoNews(t *testing.T) {
 }
 
 func TestALeadSeesAClaimAQuestionAndAWholeResultAndTheHolderReadsWhyItWasCancelled(t *testing.T) {
-	run(t, func(t *testing.T, lead, bob *model) {
+	run(t, func(t *testing.T, lead, _ *model) {
+		bob := lead.as("bob")
 		lead.call("ok", `posted 2`, `bb_post {"items":[{"key":"claims/a","text":"a"},{"key":"claims/b","text":"b"}]}`)
 		const untilClaimed = `bb_claims {"keys":["claims/a","claims/b"],"status":"held","wait":%d}`
 		lead.call("timeout", `none is held`, untilClaimed, 1)
