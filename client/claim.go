@@ -297,7 +297,8 @@ func (l *Loop) giveBack(key string, generation uint64) {
 	if ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE { // feature level 1 has no refunds
 		_, err = release(false)
 	}
-	if err != nil {
+	// A lock that the loop had taken before outlives the refund, even if its work has ended since.
+	if _, lock := boardpb.LockPath(key); err != nil || lock && l.Held(key, generation) == nil {
 		l.addLetGo(&boardpb.LeaseRef{Key: key, Generation: generation})
 	}
 }

@@ -185,7 +185,7 @@ func (l *Loop) interval() time.Duration {
 	defer l.mu.Unlock()
 	interval := l.ttl / 3
 	for lease := range l.leases {
-		interval = min(interval, lease.duration/3)
+		interval = min(interval, lease.Duration()/3)
 	}
 	return max(interval, shortestInterval)
 }

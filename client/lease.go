@@ -24,8 +24,8 @@ type Lease struct {
 	value      []byte
 	previous   []*boardpb.Previous
 	attempts   uint32
-	duration   time.Duration
-	grantSeq   uint64 // 0: granted under a key, so acknowledged by nature
+	duration   atomic.Int64 // a time.Duration, which only shorten changes
+	grantSeq   uint64       // 0: granted under a key, so acknowledged by nature
 	version    uint64
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
@@ -80,7 +80,7 @@ func (l *Lease) Previous() []*boardpb.Previous { return l.previous }
 func (l *Lease) Attempts() uint32 { return l.attempts }
 
 // Duration is how long the lease lives from each renewal.
-func (l *Lease) Duration() time.Duration { return l.duration }
+func (l *Lease) Duration() time.Duration { return time.Duration(l.duration.Load()) }
 
 // Loop is the loop that holds the lease.
 func (l *Lease) Loop() *Loop { return l.loop }
@@ -254,20 +254,24 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	l.granting.Lock()
 	defer l.granting.Unlock()
 	if have := l.b.lease(id); have != nil && have.loop == l {
+		if cmd.GetLockPaths() != nil && duration > 0 && duration < have.Duration() {
+			have.shorten(duration, sentAt, left)
+		}
 		have.until(sentAt.Add(left))
 		have.setLimit(limitOf(g.res, sentAt))
 		return have
 	}
 	lease := &Lease{
 		loop: l, id: id, claimed: g.res, value: g.res.Value, version: g.res.Version, previous: g.res.Previous, attempts: g.res.Attempts,
-		duration: duration, grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
+		grantSeq: cmd.Seq, lost: make(chan struct{}), deadline: sentAt.Add(left),
 		grantedAt: time.Now(), timeLimit: timeLimitOf(cmd), limit: limitOf(g.res, sentAt),
 		// Keepalives may not cover a lease that was let go and claimed again, nor one that Do got and nobody has confirmed.
 		explicit: g.res.Renewed || cmd.GetClaimNext().GetConfirmMs() > 0 || cmd.GetClaim().GetConfirmMs() > 0,
 	}
-	if lease.duration <= 0 {
-		lease.duration = left
+	if duration <= 0 {
+		duration = left
 	}
+	lease.duration.Store(int64(duration))
 	lease.ctx, lease.cancel = context.WithCancelCause(work)
 	lease.mu.Lock() // nobody may end it before it is complete
 	lease.timer = time.AfterFunc(lease.nextCheck(), lease.expire)
@@ -278,7 +282,7 @@ func (l *Loop) grant(work context.Context, cmd *boardpb.Command, g grant, sentAt
 	l.mu.Unlock()
 	lease.mu.Unlock()
 	if !l.manual {
-		l.c.keeper.grew(l, sentAt.Add(lease.duration/3))
+		l.c.keeper.grew(l, sentAt.Add(duration/3))
 		l.b.pollEndings()
 	}
 	return lease
@@ -298,11 +302,29 @@ func timeLeft(res *boardpb.Result) time.Duration {
 }
 
 // renewed moves the deadline after an acknowledged renewal that was sent at sentAt.
-func (l *Lease) renewed(sentAt time.Time) { l.until(sentAt.Add(l.duration)) }
+func (l *Lease) renewed(sentAt time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.extend(sentAt.Add(l.Duration()))
+}
+
+// shorten gives a lock the time of its own that it has on the board once it is no longer for an item.
+func (l *Lease) shorten(duration time.Duration, sentAt time.Time, left time.Duration) {
+	l.mu.Lock()
+	l.duration.Store(int64(duration))
+	l.deadline = sentAt.Add(left) // expire looks at it within wakeCheck
+	l.mu.Unlock()
+	l.loop.c.keeper.grew(l.loop, sentAt.Add(duration/3))
+}
 
 func (l *Lease) until(deadline time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.extend(deadline)
+}
+
+// extend never moves the deadline back. Called with l.mu held.
+func (l *Lease) extend(deadline time.Time) {
 	if l.stage != leaseLive || !deadline.After(l.deadline) {
 		return
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -47,6 +49,9 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 		cancel(nil)
 		return nil, res, err
 	}
+	if slices.ContainsFunc(res.Locks, (*boardpb.PathLock).GetEnded) { // a repeated answer: the work must not even begin
+		cancel(ErrLost)
+	}
 	endsWith := slices.Clone(ans.leases)
 	if item := l.Held(opts.For.GetKey(), opts.For.GetGeneration()); item != nil { // its clock also runs while no node answers
 		endsWith = append(endsWith, item)
@@ -84,20 +89,52 @@ func (k *Lock) Unlock(ctx context.Context) error {
 		lease.finish()
 	}
 	k.cancel(ErrWorkEnded) // before anybody else can have the paths
-	_, err := k.loop.Unlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation()})
-	if err == nil || errors.Is(err, ErrLoopEnded) {
+	_, err := k.loop.sendUnlock(ctx, k.Paths(), UnlockOptions{Generation: k.Generation()}, k.leases)
+	if errors.Is(err, ErrLoopEnded) {
 		return nil
 	}
-	for _, lease := range k.leases {
-		k.loop.addLetGo(lease.For()) // so that they run out
-	}
 	return err
+}
+
+// Unlock ends the loop's locks on and below some paths, and answers as [Board.Unlock] does. It first ends the context
+// of each [Lock] that has one of these paths, so the other paths of that Lock run out.
+func (l *Loop) Unlock(ctx context.Context, paths []string, opts UnlockOptions) (*boardpb.Result, error) {
+	ended := slices.DeleteFunc(l.Leases(), func(lease *Lease) bool { return !opts.ends(paths, lease) })
+	for _, lease := range ended {
+		lease.finish() // the board tells a loop nothing of its own unlock
+	}
+	return l.sendUnlock(ctx, paths, opts, ended)
+}
+
+// sendUnlock lets the ended locks run out if the board does not confirm their end.
+func (l *Loop) sendUnlock(ctx context.Context, paths []string, opts UnlockOptions, ended []*Lease) (*boardpb.Result, error) {
+	res, err := l.writes.Unlock(ctx, paths, opts)
+	if err != nil {
+		for _, lease := range ended {
+			l.addLetGo(lease.For())
+		}
+	}
+	return res, err
 }
 
 // UnlockOptions are the options of Unlock.
 type UnlockOptions struct {
 	Generation uint64 // end only the locks on exactly these paths, and none that is newer than this
 	Force      bool   // also end the locks of others; takes the role orchestrator or operator
+}
+
+// ends tells whether an unlock of some paths ends a lease of its loop.
+func (o UnlockOptions) ends(paths []string, lease *Lease) bool {
+	locked, isLock := boardpb.LockPath(lease.Key())
+	return isLock && slices.ContainsFunc(paths, func(named string) bool {
+		if named == "" { // the board refuses it
+			return false
+		}
+		if named = path.Clean(named); o.Generation > 0 {
+			return named == locked && lease.Generation() <= o.Generation
+		}
+		return named == "." || named == locked || strings.HasPrefix(locked, strings.TrimSuffix(named, "/")+"/")
+	})
 }
 
 // Unlock ends the locks on and below some paths; "." covers all. A Loop ends its own, and a Board those of all

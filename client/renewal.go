@@ -122,13 +122,13 @@ func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Durati
 // needsHeartbeat tells whether a lease must be renewed by itself now: it is in doubt, or it was
 // granted above the floor or claimed again after being let go, and half an interval has passed.
 func (l *Lease) needsHeartbeat(floor uint64) bool {
-	return l.inDoubt.Load() || !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.duration*5/6
+	return l.inDoubt.Load() || !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.Duration()*5/6
 }
 
 func (l *Lease) renewAlone(ctx context.Context) error {
 	op := &boardpb.Heartbeat{Key: l.id.key, Generation: l.id.generation}
 	cmd := &boardpb.Command{Loop: l.loop.id, Op: &boardpb.Command_Heartbeat{Heartbeat: op}}
-	return l.loop.b.renew(ctx, cmd, l.duration, func(ans answer) error {
+	return l.loop.b.renew(ctx, cmd, l.Duration(), func(ans answer) error {
 		l.loop.check(ans.result)
 		_, err := l.written(ans)
 		if err == nil {

@@ -106,6 +106,84 @@ func TestALockForAnItemEndsWithItAndAWaiterThatLeavesKeepsNothing(t *testing.T) 
 	})
 }
 
+func mustLock(ctx context.Context, t *testing.T, l *client.Loop, paths ...string) *client.Lock {
+	t.Helper()
+	lock, res, err := l.Lock(ctx, paths, client.LockOptions{})
+	ok(t, "lock", res, err)
+	return lock
+}
+
+func TestUnlockingPathsEndsTheContextsOfTheirLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0)), t.Context()
+		l := b.loop()
+		below, beside := mustLock(ctx, t, l, "src/a b"), mustLock(ctx, t, l, "src2")
+		unlock := func(path string, generation uint64, wantBelow, wantBeside error) {
+			t.Helper()
+			res, err := l.Unlock(ctx, []string{path}, client.UnlockOptions{Generation: generation})
+			ok(t, "unlock", res, err)
+			synctest.Wait()
+			if one, other := context.Cause(below.Context()), context.Cause(beside.Context()); !errors.Is(one, wantBelow) || !errors.Is(other, wantBeside) {
+				t.Errorf("after unlocking %s the contexts say %v and %v, and %v are locked", path, one, other, b.lockedPaths())
+			}
+		}
+		unlock("src", beside.Generation(), nil, nil)
+		unlock("src2", below.Generation(), nil, nil)
+		unlock("./src/", 0, client.ErrWorkEnded, nil)
+		unlock(".", 0, client.ErrWorkEnded, client.ErrWorkEnded)
+	})
+}
+
+func TestALockThatLeavesItsItemRunsOutOnTheClientToo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, ctx := newJobBoard(t, 1, 3, jobSettings(0, 0), "jobs/a"), t.Context()
+		l := b.loopWith(client.LoopOptions{TTL: time.Hour, Manual: true})
+		item := claim(t, ctx, l, "jobs/a", 50*time.Second)
+		forItem, res, err := item.Lock([]string{"a"}, 0)
+		ok(t, "lock", res, err)
+		plain := mustLock(ctx, t, l, "a")
+		time.Sleep(40 * time.Second)
+		res, err = item.Heartbeat(ctx, 0)
+		ok(t, "heartbeat", res, err)
+		b.wantError(plain.Context().Err(), nil)
+		time.Sleep(25 * time.Second)
+		if paths := b.lockedPaths(); len(paths) > 0 || forItem.Context().Err() == nil || plain.Context().Err() == nil {
+			t.Errorf("%v are locked, and the contexts say %v and %v", paths, forItem.Context().Err(), plain.Context().Err())
+		}
+	})
+}
+
+func TestAnAbandonedRequestDoesNotReviveALockThatWasLetGo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		l := b.loopOf("w2")
+		mustLock(t.Context(), t, l, "kept") // its keepalives would cover the other lock too
+		work, stop := context.WithCancel(t.Context())
+		mustLock(work, t, l, "a")
+		stop()
+		time.Sleep(time.Second)
+		b.cluster.Net.Hold("w2")
+		soon, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, _, err := l.Lock(soon, []string{"a", "kept"}, client.LockOptions{})
+		b.wantError(err, client.ErrUnknown)
+		b.cluster.Net.Release("w2", 0, 0)
+		time.Sleep(5 * time.Minute)
+		if paths := b.lockedPaths(); fmt.Sprint(paths) != "[kept]" {
+			t.Errorf("%v are locked", paths)
+		}
+	})
+}
+
+func TestARepeatedGrantOfALockThatHasEndedIsLostAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
+		l, once := b.loop(), client.WithIdempotencyKey(t.Context(), "once")
+		b.wantError(mustLock(once, t, l, "a").Unlock(t.Context()), nil)
+		b.wantError(context.Cause(mustLock(once, t, l, "a").Context()), client.ErrLost)
+	})
+}
+
 func TestAnInboxRepeatsUntilItIsMarkedAndAQuestionStaysUntilItIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newJobBoard(t, 3, 3, jobSettings(0, 0))
