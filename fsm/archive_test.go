@@ -98,6 +98,26 @@ func TestArchivingEmptiesAFullBoardAgainAndAgain(t *testing.T) {
 	}
 }
 
+func TestAnArchivedAnswerKeepsItsQuestionClosedInASnapshot(t *testing.T) {
+	r := newChatRig(t)
+	r.do(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: state.Level3}}})
+	question := r.say(1, "@human may I?", 0)
+	r.say(3, "it is urgent", question)
+	answer := messageOf("yes", question)
+	answer.Actor.Principal = "w2"
+	r.succeeded(r.do(answer))
+	r.say(200, "thanks", question)
+	r.digestAll("", question)
+	if saved := r.archive(transcript.ArchiveQuery{}); !slices.Contains(saved, question+4) || slices.Contains(saved, question) {
+		t.Fatalf("archived %v", saved)
+	}
+	for name, b := range map[string]*state.Board{"log": r.board(), "snapshot": r.restored().View().Board("default")} {
+		if open, _ := transcript.Inbox(b, transcript.InboxQuery{Questions: true}); len(open) > 0 {
+			t.Errorf("by the %s, the questions %v are open", name, sequencesOf(open))
+		}
+	}
+}
+
 func TestEventsWithinADigestAreArchivedInSteps(t *testing.T) {
 	r := newChatRig(t)
 	r.say(1, "first", 0)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -244,4 +246,43 @@ func TestTheBoardForgetsTheOldestPositionsInTheNewsButNoneInAnInbox(t *testing.T
 	if message, rev := r.board().ReadPositions("n0"); message != 1 || rev != 0 || r.board().Head().LiveBytes != full {
 		t.Errorf("n0 has read to message %d and rev %d, and the board grew from %d to %d bytes", message, rev, full, r.board().Head().LiveBytes)
 	}
+}
+
+func TestOnlyARequestWithShortPathsMayWait(t *testing.T) {
+	op := &boardpb.LockPaths{WaitMs: 1000}
+	for i := range state.MaxLockWaitBytes / state.MaxLockPathBytes {
+		op.Paths = append(op.Paths, fmt.Sprintf("%0*d", state.MaxLockPathBytes, i))
+	}
+	c := on("w1", "l-0000000000000001", 1, &boardpb.Command{Op: &boardpb.Command_LockPaths{LockPaths: op}})
+	atTheLimit := Check(c)
+	op.Paths = append(op.Paths, "a")
+	above := Check(c)
+	op.WaitMs = 0
+	if withoutWait := Check(c); atTheLimit != nil || above.GetField() != "paths" || withoutWait != nil {
+		t.Errorf("at the limit: %v; above it: %v; without a wait: %v", atTheLimit, above, withoutWait)
+	}
+}
+
+func TestAnInboxSkipsAMentionThatOnlyAForgedFileCanHold(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must(`op post {to: "bob" no_parent: true content: "hello"}`)
+	replay := state.NewReplay()
+	err := r.board().Export(func(record *boardpb.SnapshotRecord) error {
+		record = proto.CloneOf(record)
+		for _, m := range record.GetPosted().GetSidecar().GetMentions() {
+			m.Name = "b\x00b"
+		}
+		return replay.Take(record)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := replay.Board("default")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.InboxNewestFirst("b", func(p *boardpb.Posted) bool {
+		t.Errorf("the inbox has %v", p)
+		return true
+	})
 }

@@ -24,8 +24,21 @@ var lockPathsOp = newOp(operation[*boardpb.LockPaths]{level: state.Level3, role:
 			return bad("duration_ms", "a lock for an item lasts as long as the item's lease, and takes no duration")
 		}
 		return firstBad(CheckLockPaths(o.Paths, 1, state.MaxLockPaths), checkDuration("duration_ms", o.DurationMs),
-			checkWait(c, o.WaitMs, state.MaxWaitMs), checkRef("for_claim", o.ForClaim))
+			checkWait(c, o.WaitMs, state.MaxWaitMs), checkRef("for_claim", o.ForClaim), checkWaitingPaths(o))
 	}})
+
+// checkWaitingPaths keeps the line small. The memory budget gives every wait one price, and each unlock looks through
+// the paths of the requests that it may let through.
+func checkWaitingPaths(o *boardpb.LockPaths) *boardpb.Result {
+	bytes := 0
+	for _, path := range o.Paths {
+		bytes += len(path)
+	}
+	if o.WaitMs > 0 && bytes > state.MaxLockWaitBytes {
+		return bad("paths", "%d bytes in all, and a request that waits has at most %d; name a directory that covers them", bytes, state.MaxLockWaitBytes)
+	}
+	return nil
+}
 
 // boundLockMs stands for the expiry of a lock that only its item's lease ends.
 const boundLockMs = 100 * 365 * 86_400_000

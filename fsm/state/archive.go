@@ -91,8 +91,18 @@ func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint6
 		})
 		removable[m.Sequence] = free
 	}
+	answered := map[uint64]bool{}
 	for _, p := range messages {
-		if m := p.Message; m.Parent > 0 && !removable[m.Parent] && lastReply[m.Parent] == m.Sequence {
+		m := p.Message
+		if m.Parent == 0 || removable[m.Parent] {
+			continue
+		}
+		// Without a stub of its answer, a question would be open again on a node that loads a snapshot.
+		closes := x.AtLevel(Level3) && !answered[m.Parent] && x.b.answersQuestion(m)
+		if closes {
+			answered[m.Parent] = true
+		}
+		if closes || lastReply[m.Parent] == m.Sequence {
 			removable[m.Sequence] = false
 		}
 	}

@@ -20,6 +20,9 @@ const (
 
 func inboxOrder(name string) string { return "@" + name + "\x00" }
 
+// isInboxName keeps out a NUL, which only an imported board can hold, and which would reach into another name's order.
+func isInboxName(name string) bool { return name != "" && !strings.Contains(name, "\x00") }
+
 // Answers tells whether a reply comes from somebody else than its parent. A person may use an agent's name.
 func Answers(reply, parent *boardpb.Message) bool {
 	r, p := reply.GetAuthor(), parent.GetAuthor()
@@ -39,14 +42,14 @@ func (b *board) inboxPlaces(p *boardpb.Posted) (places []string) {
 		return nil
 	}
 	for _, mention := range p.Sidecar.GetMentions() {
-		if mention.Name != "" {
+		if isInboxName(mention.Name) {
 			places = append(places, placeIn(inboxOrder(mention.Name), m.Sequence))
 		}
 		if mention.Name == boardpb.Human && m.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_PERSON {
 			places = append(places, placeIn(questionOrder, m.Sequence))
 		}
 	}
-	if parent := b.parentOf(m); Reaches(m, parent) {
+	if parent := b.parentOf(m); Reaches(m, parent) && isInboxName(parent.Author.GetId()) {
 		places = append(places, placeIn(inboxOrder(parent.Author.GetId()), m.Sequence))
 	}
 	return places
@@ -57,6 +60,12 @@ func (b *board) parentOf(m *boardpb.Message) *boardpb.Message {
 		return nil
 	}
 	return b.message(m.Parent).GetMessage()
+}
+
+// answersQuestion tells whether a message answers a question that is not archived.
+func (b *board) answersQuestion(m *boardpb.Message) bool {
+	parent := b.message(m.Parent)
+	return Answers(m, parent.GetMessage()) && slices.Contains(b.inboxPlaces(parent), placeIn(questionOrder, m.Parent))
 }
 
 // deliver puts a new message into its inboxes, and closes the question that it answers.

@@ -76,8 +76,9 @@ const (
 	SteerStepBytes   = 256 << 10     // of the values that one step of an edit stores
 	ExpiredPerStep   = 64            // done items that keep_done removes in one commit
 
-	MaxLockPaths     = 256  // of one request
-	MaxLockPathBytes = 1024 // of one path
+	MaxLockPaths     = 256      // of one request
+	MaxLockPathBytes = 1024     // of one path
+	MaxLockWaitBytes = 32 << 10 // of all paths of a request that may wait
 	DefaultLockMs    = 60_000
 	LocksNamed       = 16   // that a refusal lists
 	DeadlockScan     = 8192 // paths and locks that the search for a deadlock looks at

@@ -16,8 +16,8 @@ const (
 	sendersNamed = 5
 )
 
-// news is what one caller should hear of. It follows from records and not from events, so it costs the same
-// however much has happened since the caller last asked.
+// news is what one caller should hear of. It follows from records and not from events, so its cost does not
+// depend on how long ago the caller last asked. It does look at every key below plan/.
 type news struct {
 	b                      *state.Board
 	name, loop             string
@@ -80,7 +80,9 @@ func (n news) isFresh() bool {
 		return isNew && !fresh
 	})
 	n.b.SentBack(n.name, n.afterRev, func(string) bool { fresh = true; return false })
-	n.planChanges(func(*boardpb.Entry) bool { fresh = true; return false })
+	if !fresh {
+		n.planChanges(func(*boardpb.Entry) bool { fresh = true; return false })
+	}
 	return fresh
 }
 
