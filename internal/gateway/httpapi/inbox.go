@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -65,7 +66,11 @@ func sendMessage(q *request, in *struct {
 
 // absent lists the recipients that have left, or that the board does not know, as after a typing mistake. The message
 // is sent by now, so a read that fails costs only this warning.
-func (q *request) absent(names []string) (absent []string) {
+func (q *request) absent(recipients []string) (absent []string) {
+	var names []string
+	for _, name := range recipients {
+		names = append(names, strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), "@"))) // as Send reads it
+	}
 	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return name == client.Human })
 	if len(names) == 0 {
 		return nil

@@ -21,7 +21,7 @@ func TestAMessageRepeatsUntilItIsMarkedAsRead(t *testing.T) {
 		bob.call(200, "POST /inbox/read", `{"through":1}`)
 		ann.call(200, "GET /inbox?name=bob", "").want(`{"read_through":1,"more":0,"messages":[{"message":2}]}`)
 		bob.call(200, "GET /inbox?after=0", "").want(`{"messages":[{},{}]}`)
-		ann.call(200, "POST /inbox", `{"to":["bob","human","bbo"],"text":"three"}`).want(`{"absent":["bbo"]}`)
+		ann.call(200, "POST /inbox", `{"to":["bob","Human","@Bbo"],"text":"three"}`).want(`{"absent":["bbo"]}`)
 	})
 }
 

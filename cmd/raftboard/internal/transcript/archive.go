@@ -45,7 +45,7 @@ command again with a new name.`,
 			if !dryRun {
 				return a.archiveTo(ctx, b, q, args[0])
 			}
-			_, count, err := saveMessages(ctx, b, q, io.Discard)
+			_, count, err := a.saveMessages(ctx, b, q, io.Discard)
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQ
 	}
 	var steps []*boardpb.ArchiveMessages
 	err = userfile.Create(path, keep, userfile.Content{Write: func(w io.Writer) (err error) {
-		steps, count, err = saveMessages(ctx, b, q, w)
+		steps, count, err = a.saveMessages(ctx, b, q, w)
 		return err
 	}})
 	if err != nil {
@@ -92,20 +92,24 @@ func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQ
 }
 
 // saveMessages writes one line for each message of a plan, and returns the steps that free them.
-func saveMessages(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, w io.Writer) (steps []*boardpb.ArchiveMessages, count uint64, _ error) {
+// It warns of those that somebody has yet to read or answer.
+func (a *app) saveMessages(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, w io.Writer) (
+	steps []*boardpb.ArchiveMessages, count uint64, _ error) {
+	planned := newPlannedMail()
 	for {
 		page, _, err := b.PlanArchive(ctx, q, client.ReadOptions{})
 		if err != nil {
 			return nil, 0, cli.Refused(err)
 		}
 		if page.GetStep() == nil {
-			return steps, count, nil
+			return steps, count, a.warnOfUnread(ctx, b, planned)
 		}
 		for _, row := range page.Rows {
 			o := jsonform.ArchivedMessage(row, page.Step.Digest)
 			if _, err := w.Write(append(render.AppendJSON(nil, o, true), '\n')); err != nil {
 				return nil, 0, err
 			}
+			planned.add(row)
 			count++
 		}
 		steps, q.After = append(steps, page.Step), page.Step

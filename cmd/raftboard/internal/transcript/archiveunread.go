@@ -1,0 +1,103 @@
+package transcript
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// inboxPage is the most messages that one read of an inbox gives.
+const inboxPage = 200
+
+// plannedMail is what a plan of archiving says about the inboxes that its messages may stand in.
+type plannedMail struct {
+	authors   map[uint64]string // of the planned messages
+	last      uint64
+	mentioned map[string]bool
+	parents   map[uint64]bool
+}
+
+func newPlannedMail() *plannedMail {
+	return &plannedMail{authors: map[uint64]string{}, mentioned: map[string]bool{}, parents: map[uint64]bool{}}
+}
+
+func (p *plannedMail) add(row *wirepb.ProjectRow) {
+	m := row.GetMessage()
+	p.authors[m.GetSequence()], p.last = m.GetAuthor().GetId(), max(p.last, m.GetSequence())
+	if m.GetParent() > 0 {
+		p.parents[m.GetParent()] = true
+	}
+	for _, mention := range row.GetSidecar().GetMentions() {
+		p.mentioned[mention.GetName()] = true
+	}
+}
+
+// recipients lists the agents that the planned messages mention or reply to. A person reads questions, and no inbox.
+func (p *plannedMail) recipients(ctx context.Context, b *client.Board) (map[string]bool, error) {
+	names := maps.Clone(p.mentioned)
+	for parent := range p.parents {
+		author, planned := p.authors[parent]
+		if !planned {
+			got, _, err := b.ResolveCitation(ctx, &wirepb.CitationQuery{Sequence: parent, Raw: true, Window: new(uint32(1))}, client.ReadOptions{})
+			if err != nil {
+				return nil, err
+			}
+			author = got.GetRow().GetMessage().GetAuthor().GetId()
+		}
+		names[author] = true
+	}
+	delete(names, "")
+	delete(names, boardpb.Human)
+	return names, nil
+}
+
+// collect adds the planned messages of an inbox to a set.
+func (p *plannedMail) collect(ctx context.Context, b *client.Board, opts client.InboxOptions, found map[uint64]bool) error {
+	for opts.Limit = inboxPage; ; {
+		page, _, err := b.Inbox(ctx, opts)
+		if err != nil {
+			return err
+		}
+		for _, row := range page.GetRows() {
+			opts.After = new(row.GetMessage().GetSequence())
+			if _, planned := p.authors[*opts.After]; planned {
+				found[*opts.After] = true
+			}
+		}
+		if page.GetMore() == 0 || *opts.After >= p.last {
+			return nil
+		}
+	}
+}
+
+// warnOfUnread says how many of the planned messages still wait for a reader or an answer.
+func (a *app) warnOfUnread(ctx context.Context, b *client.Board, p *plannedMail) error {
+	unread, questions := map[uint64]bool{}, map[uint64]bool{}
+	err := p.collect(ctx, b, client.InboxOptions{Questions: true}, questions)
+	if errors.Is(err, client.ErrNotActive) { // a node of an earlier release has no inboxes
+		return nil
+	} else if err != nil {
+		return cli.Refused(err)
+	}
+	names, err := p.recipients(ctx, b)
+	if err != nil {
+		return cli.Refused(err)
+	}
+	for name := range names {
+		// An author whose name no agent can have has no inbox to read.
+		if err := p.collect(ctx, b, client.InboxOptions{Name: name}, unread); err != nil && !errors.Is(err, client.ErrBadRequest) {
+			return cli.Refused(err)
+		}
+	}
+	if all := slices.AppendSeq(slices.Collect(maps.Keys(unread)), maps.Keys(questions)); len(all) > 0 {
+		a.console.Warn("warning: archiving takes messages out of the inboxes: %d unread, and %d to human that nobody has answered; the first is message %d",
+			len(unread), len(questions), slices.Min(all))
+	}
+	return nil
+}
