@@ -103,7 +103,7 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 		return bytes.ToLower(inner), nil
 	case s.Type == "array" && kind == "array":
 		return s.convertList(name, raw)
-	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ",\n"): // a comma may or may not part two items
+	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ", \t\n"): // these may or may not part two items
 		return s.convertList(name, slices.Concat([]byte("["), raw, []byte("]")))
 	case s.Type == "object" && kind == "object" && s.Properties != nil:
 		return s.convertObject(name, raw)
@@ -175,6 +175,18 @@ func (s *schema) convertList(name string, raw json.RawMessage) (json.RawMessage,
 	return slices.Concat([]byte("["), bytes.Join(exact, []byte(",")), []byte("]")), nil
 }
 
+// isFiller reports a blank that says nothing as the value of this schema. converted is nil if the value does not fit.
+func (s *schema) isFiller(value, converted json.RawMessage) bool {
+	switch {
+	case converted == nil && s.Type == "string" && s.Enum == nil: // false or [] may well be a result
+		return string(value) == `""`
+	case converted == nil:
+		return Blank(value)
+	}
+	// A list of blanks, such as [""], is a filler even if it fits. But "0" may be a key.
+	return s.Type == "array" && string(converted) != "[]" && Blank(converted) && !bytes.Contains(converted, []byte(`"0"`))
+}
+
 // convertObject joins the members itself, because json.Marshal would respell the data that a model stores.
 func (s *schema) convertObject(name string, raw json.RawMessage) (json.RawMessage, error) {
 	var given map[string]json.RawMessage
@@ -195,9 +207,7 @@ func (s *schema) convertObject(name string, raw json.RawMessage) (json.RawMessag
 			return nil, fmt.Errorf("%s is given twice", prefix+field)
 		}
 		converted, err := property.convert(prefix+field, value)
-		// A list of blanks, such as [""], is a filler even if it fits.
-		filler := err != nil || property.Type == "array" && string(converted) != "[]"
-		if filler && !slices.Contains(s.Required, field) && Blank(value) {
+		if !slices.Contains(s.Required, field) && property.isFiller(value, converted) {
 			continue
 		}
 		if err != nil {

@@ -52,21 +52,30 @@ func TestNoToolRefusesABlankForAnOptionalArgument(t *testing.T) {
 func TestARefusedInputNamesTheArgumentAndWhatItTakes(t *testing.T) {
 	run(t, func(t *testing.T, ann, _ *model) {
 		for call, want := range map[string]string{
-			`bb_claim {"key":"claims/a","ttl":0.5}`:                  `ttl is 0.5, and must be at least 1\.`,
-			`bb_claim {"key":"claims/a","wait":"soon"}`:              `wait is "soon", and must be a number\.`,
-			`bb_claim {"keys":["claims/a",true]}`:                    `keys\[1\] has a JSON boolean in place of a string\.`,
-			`bb_claim {"pattern":"claims/*"}`:                        `unknown field "pattern"; the fields are key, keys, next,`,
-			`bb_claim {"key":"claims/a","Key":"claims/b"}`:           `key is given twice`,
-			`bb_finish {"lease":"x","action":"done"}`:                `action is "done", and must be one of complete, fail,`,
-			`bb_list {"limit":"5s"}`:                                 `limit is "5s", and must be a number\.`,
-			`bb_list {"limit":201}`:                                  `limit is 201, and must be at most 200\.`,
-			`bb_read {"key":"draft","from_line":1.5}`:                `from_line is 1.5, and must be a whole number`,
-			`mem_view {"path":"f-1","view_range":[3]}`:               `view_range needs at least 2 items, and has 1\.`,
-			`mem_append {"path":"f-1","text":""}`:                    `text is empty\.`,
-			`shared_memory {"command":"view","file_text":"a"}`:       `unknown field "file_text"`,
-			`phase_write {"phase":"p","data":"{\"a\":\"\\ud83d\"}"}`: `data has a JSON string in place of an object`,
+			`bb_claim {"key":"claims/a","ttl":0.5}`:                       `ttl is 0.5, and must be at least 1\.`,
+			`bb_claim {"key":"claims/a","wait":"soon"}`:                   `wait is "soon", and must be a number\.`,
+			`bb_claim {"keys":["claims/a",true]}`:                         `keys\[1\] has a JSON boolean in place of a string\.`,
+			`bb_claim {"pattern":"claims/*"}`:                             `unknown field "pattern"; the fields are key, keys, next,`,
+			`bb_claim {"key":"claims/a","Key":"claims/b"}`:                `key is given twice`,
+			`bb_finish {"lease":"x","action":"done"}`:                     `action is "done", and must be one of complete, fail,`,
+			`bb_finish {"lease":"x","action":"complete","content":false}`: `content has a JSON boolean in place of a string`,
+			`bb_finish {"lease":"x","action":"complete","content":[]}`:    `content has a JSON array in place of a string`,
+			`bb_lock {"paths":"a.go b.go"}`:                               `paths has a JSON string in place of an array`,
+			`bb_list {"limit":"5s"}`:                                      `limit is "5s", and must be a number\.`,
+			`bb_list {"limit":201}`:                                       `limit is 201, and must be at most 200\.`,
+			`bb_read {"key":"draft","from_line":1.5}`:                     `from_line is 1.5, and must be a whole number`,
+			`mem_view {"path":"f-1","view_range":[3]}`:                    `view_range needs at least 2 items, and has 1\.`,
+			`mem_append {"path":"f-1","text":""}`:                         `text is empty\.`,
+			`shared_memory {"command":"view","file_text":"a"}`:            `unknown field "file_text"`,
+			`phase_write {"phase":"p","data":"{\"a\":\"\\ud83d\"}"}`:      `data has a JSON string in place of an object`,
 		} {
 			ann.call("bad_request", want, "%s", call)
 		}
+	})
+}
+
+func TestAPrerequisiteThatIsADigitIsNoBlank(t *testing.T) {
+	run(t, func(t *testing.T, ann, _ *model) {
+		ann.call("undeclared_namespace", `nothing was posted`, `bb_post {"items":[{"key":"claims/1","text":"t","needs":["0"]}]}`)
 	})
 }

@@ -67,6 +67,8 @@ func TestAModelSteersItemsAndIsToldWhatStayed(t *testing.T) {
 			`bb_steer {"action":"edit","keys":["claims/000","claims/001","claims/typo"],"priority":1}`)
 		ann.call("bad_request", `cycle`, `bb_steer {"action":"edit","keys":["claims/001"],"needs":["claims/003"]}`)
 		ann.call("ok", `^set text of 1 item$`, `bb_steer {"action":"edit","keys":["claims/003"],"text":"new","needs":[],"after":[],"priority":0,"for":""}`)
+		ann.call("ok", `^set text of 1 item$`,
+			`bb_steer {"action":"edit","keys":["claims/003"],"dependents":false,"text":"newer","needs":[""],"after":[""],"priority":0,"for":""}`)
 		ann.call("ok", `^set needs of 1 item$`, `bb_steer {"action":"edit","keys":["claims/003"],"needs":[]}`)
 		ann.call("ok", `^cancelled 1 item\nIt ended 1 lease.*2 blocked items`, `bb_steer {"action":"cancel","keys":["claims/000"],"note":%s}`, hostile)
 		ann.call("ok", `also cancelled 2 dependents\.$`, `bb_steer {"action":"cancel","keys":["claims/000"],"dependents":true}`)

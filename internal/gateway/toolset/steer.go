@@ -34,7 +34,7 @@ func steerTool() Tool {
 type steerInput struct {
 	Action, Note, Status, Text string
 	Keys                       []string
-	Dependents                 bool
+	Dependents                 *bool
 	Needs, After               *[]string
 	Priority                   *float64
 	For                        *string
@@ -42,7 +42,6 @@ type steerInput struct {
 
 // check refuses what the action would drop. It lets empty values pass, with which some hosts fill every field.
 func (in steerInput) check() error {
-	filled := func(list *[]string) bool { return list != nil && len(*list) > 0 }
 	edits := in.Text != "" || filled(in.Needs) || filled(in.After) || in.Priority != nil && *in.Priority != 0 || in.For != nil && *in.For != ""
 	switch {
 	case len(in.Keys) == 0 || slices.Contains(in.Keys, ""):
@@ -51,13 +50,15 @@ func (in steerInput) check() error {
 		return badInput("a pattern must stand alone in keys, and a queue is one pattern")
 	case edits && in.Action != "edit":
 		return badInput("text, needs, after, priority and for go only with the action edit; %s takes its reason in note", in.Action)
-	case in.Dependents && in.Action != "cancel":
+	case in.withDependents() && in.Action != "cancel":
 		return badInput("dependents goes only with the action cancel")
 	case in.Status != "" && in.ofQueue():
 		return badInput("the action %s takes no status", in.Action)
 	}
 	return nil
 }
+
+func (in steerInput) withDependents() bool { return in.Dependents != nil && *in.Dependents }
 
 func (in steerInput) ofQueue() bool {
 	return !slices.Contains([]string{"cancel", "retry", "edit"}, in.Action)
@@ -100,7 +101,7 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 	var n client.Steered
 	switch keyed := client.WithIdempotencyKey(inprocess.Patient(ctx), a.Key); in.Action {
 	case "cancel":
-		n, err = a.board().Cancel(keyed, items, client.CancelOptions{Reason: in.Note, Dependents: in.Dependents})
+		n, err = a.board().Cancel(keyed, items, client.CancelOptions{Reason: in.Note, Dependents: in.withDependents()})
 		did = "cancelled " + counted(n.Changed, "item")
 	case "retry":
 		n, err = a.board().Retry(keyed, items, client.RetryOptions{Note: in.Note})
@@ -129,8 +130,9 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 // changes also names the fields, because an empty value clears one.
 func (in steerInput) changes() (c client.Changes, fields []string, err error) {
 	// Some hosts make a model fill every field, and its empty values then mean nothing.
-	if in.Needs != nil && in.After != nil && in.Priority != nil && in.For != nil {
-		in.Needs, in.After = unless(len(*in.Needs) == 0, in.Needs), unless(len(*in.After) == 0, in.After)
+	// Lists that were filled with [""] do not arrive here, but then dependents gives it away, which no edit needs.
+	if in.Priority != nil && in.For != nil && (in.Needs != nil && in.After != nil || in.Dependents != nil) {
+		in.Needs, in.After = unless(!filled(in.Needs), in.Needs), unless(!filled(in.After), in.After)
 		in.Priority, in.For = unless(*in.Priority == 0, in.Priority), unless(*in.For == "", in.For)
 	}
 	c = client.Changes{Needs: in.Needs, After: in.After, Assignee: in.For, Reason: in.Note}
@@ -149,6 +151,8 @@ func (in steerInput) changes() (c client.Changes, fields []string, err error) {
 	c.Priority, err = priorityOf(in.Priority)
 	return c, fields, err
 }
+
+func filled(list *[]string) bool { return list != nil && len(*list) > 0 }
 
 func unless[T any](blank bool, value *T) *T {
 	if blank {
