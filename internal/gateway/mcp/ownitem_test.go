@@ -115,3 +115,15 @@ func TestAWorkerCountsWhatItsAgentsDidOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAgentWithOneItemIsNotToldToRedoAnother(t *testing.T) {
+	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
+		enqueue(t, c, &boardpb.Item{Key: "claims/a"}, &boardpb.Item{Key: "claims/b"})
+		must(claimAsWorker(t, c, "claims/a").Complete(t.Context(), []byte("1"), ""))
+		h, _ := serveBridge(t, bridgeFor(c, claimAsWorker(t, c, "claims/b")))
+		h.call("bb_claim", nil, "claimed claims/b")
+		must(c.Dial("lead").Board("").Retry(t.Context(), client.Selection{Pattern: "claims/a",
+			Statuses: []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DONE}}, client.RetryOptions{}))
+		h.call("bb_claim", nil, `claimed .*take no other item\.$`)
+	})
+}

@@ -55,6 +55,9 @@ func (a *Agent) News(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(client.WithIdempotencyKey(ctx, ""), newsWithin)
 	defer cancel()
 	answer := a.takeNews(ctx)
+	if a.Item != nil && answer != nil { // it can claim no other item, and the worker starts a new agent for those
+		answer.SentBack = nil
+	}
 	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
 }
 
