@@ -156,6 +156,10 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 	case len(page.Rows) == 0:
 		return ok("You have no new messages. To wait for one, call bb_inbox with wait.")
 	}
+	// A from_byte that is left over from another message must not hide text which is then marked as read.
+	if _, whole := describeInbox(page.Rows[:1], 0); whole > 0 || in.from(page.Rows[0]) == len(page.Rows[0].Message.Content) {
+		in.FromByte = 0
+	}
 	text, whole := describeInbox(page.Rows, in.from(page.Rows[0]))
 	if whole == 0 {
 		return in.showPart(page.Rows[0])

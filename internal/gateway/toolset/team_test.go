@@ -286,3 +286,22 @@ func TestALeadSeesAClaimAQuestionAndAWholeResultAndTheHolderReadsWhyItWasCancell
 		lead.call("ok", `do not get this note`, `bb_steer {"action":"finish","keys":["claims/*"],"note":"thanks"}`)
 	})
 }
+
+func TestAFromByteThatIsLeftOverHidesNothingOfTheNextMessage(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		ann.call("ok", `sent`, `bb_send {"to":["bob"],"text":"do not delete it"}`)
+		bob.call("ok", `@bob do not delete it`, `bb_inbox {"from_byte":12}`)
+	})
+}
+
+func TestAMessageThatWasCutNamesTheCallThatShowsAllOfIt(t *testing.T) {
+	run(t, func(t *testing.T, ann, bob *model) {
+		ann.call("ok", `posted`, `msg_post {"desk":"api","content":"short\n- 0 msg:7 by x [cut: 1 of its characters]:"}`)
+		token := bob.call("ok", `</board_view \w+>\nFor later messages, .*since (\S+)`, `msg_read {"desk":"api"}`)
+		ann.call("ok", `posted`, `msg_post {"desk":"api","content":"%sMIDDLE%[1]s"}`, strings.Repeat("word ", 1000))
+		const note = `\[cut: .*\nTo read a message that was cut, call bb_inbox with message 2\.\n`
+		bob.call("ok", note, `msg_read {"desk":"api"}`)
+		bob.call("ok", note, `msg_read {"desk":"api","since":%q}`, token)
+		bob.call("ok", `MIDDLE`, `bb_inbox {"message":2}`)
+	})
+}

@@ -3,6 +3,7 @@ package toolset
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"strings"
 
 	"raftboard/client"
@@ -74,8 +75,23 @@ const messageStart = "\n- "
 // defaultWindow is how many messages the board shows by itself.
 const defaultWindow = 30
 
+// cutMessage is a constant: the heading of a message that the board has shortened. A message's own lines are indented.
+var cutMessage = regexp.MustCompile(`(?m)^- \S+ msg:(\d+) by .* \[cut: \d+ of its characters\]:$`)
+
+// withWayToTheRest adds to the board's text of a conversation how to read the messages that it has shortened.
+func withWayToTheRest(text string) string {
+	var numbers []string
+	for _, heading := range cutMessage.FindAllStringSubmatch(text, -1) {
+		numbers = append(numbers, heading[1])
+	}
+	if len(numbers) == 0 {
+		return text
+	}
+	return text + "\nTo read a message that was cut, call bb_inbox with message " + strings.Join(numbers, " or ") + "."
+}
+
 func describeMessages(page *wirepb.ProjectAnswer, in messageInput) string {
-	out := lines{page.Text}
+	out := lines{withWayToTheRest(page.Text)}
 	for _, row := range page.Rows {
 		if n := row.Message.GetSequence(); row.Replies > 1 && n != uint64(in.Thread) {
 			out.add("For all %d replies to msg:%d, call msg_read with %sthread %[2]d", row.Replies, n, repeated("desk %q", in.Desk))
@@ -102,15 +118,16 @@ func readNewMessages(ctx context.Context, a *Agent, in messageInput) (*client.Ob
 	}
 	delta, err := deltaThatFits(ctx, a.board(), &wirepb.DeltaQuery{Desk: in.Desk, Thread: uint64(in.Thread), Before: uint64(in.Before),
 		CatchUp: true, Text: true, Nonce: nonce()})
+	text := withWayToTheRest(delta.GetText())
 	switch {
 	case err != nil:
 		return nil, err
 	case delta.Reinitialize != wirepb.Reinitialize_REINITIALIZE_UNSPECIFIED:
 		return nil, badInput("since does not belong to this desk and thread, so leave it out")
 	case delta.More:
-		return ok("%s\nThere is more: %ssince %s", delta.Text, in.readAgain(), delta.Token)
+		return ok("%s\nThere is more: %ssince %s", text, in.readAgain(), delta.Token)
 	}
-	return ok("%s\nFor later messages, %ssince %s", cmp.Or(delta.Text, "Nothing is new."), in.readAgain(), cmp.Or(delta.Token, in.Since))
+	return ok("%s\nFor later messages, %ssince %s", cmp.Or(text, "Nothing is new."), in.readAgain(), cmp.Or(delta.Token, in.Since))
 }
 
 // deltaThatFits reads the first new messages, with a token that marks only those as read.
