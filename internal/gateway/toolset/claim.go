@@ -124,6 +124,9 @@ func describeGrant(g lease.Grant, room int) (out lines) {
 		}
 		out.add("needed %s, result: %s", need.Key, cmp.Or(need.ResultRef, "none"))
 	}
+	if len(r.Needs) > 1 {
+		out.add("(bb_claims with these keys shows the results in one call)")
+	}
 	for _, p := range r.Previous {
 		line := fmt.Sprintf("earlier attempt by %s: %s", p.Owner, word(p.EndedBy, "ENDED_BY_"))
 		if len(p.PartialRefs) > 0 {

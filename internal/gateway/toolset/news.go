@@ -3,6 +3,7 @@ package toolset
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,8 +31,10 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 		return seen, err
 	}
 	if seen.Outcome == "cancelled" && lease.Interrupt(callCtx) != nil {
-		seen = &client.Observation{Outcome: "timeout", Text: "timeout: news ended the wait, and nothing else has come. " +
-			"To go on waiting, call " + name + " again"}
+		seen = &client.Observation{Outcome: "timeout", Text: "timeout: nothing else has come. To go on waiting, call " + name + " again"}
+	}
+	if rest, is := strings.CutPrefix(seen.Text, "timeout: "); is && newsCame(callCtx) { // a model would think that its time ran out
+		seen.Text = "news ended the wait: " + rest
 	}
 	if line := a.News(ctx); line != "" {
 		seen.Text += "\n" + line

@@ -86,7 +86,7 @@ func TestAModelSteersItemsAndIsToldWhatStayed(t *testing.T) {
 		ann.call("ok", `is not paused\.$`, `bb_steer {"action":"resume","keys":["claims/*"]}`)
 		ann.call("ok", `is open`, `bb_steer {"action":"open","keys":["claims/x*"]}`)
 		bob.call("timeout", `More work is coming`, `bb_claim {"next":"claims/x*"}`)
-		ann.call("ok", `is not open`, `bb_steer {"action":"finish","keys":["claims/x*"]}`)
+		ann.call("ok", `takes no more work`, `bb_steer {"action":"finish","keys":["claims/x*"]}`)
 		bob.call("timeout", `you can stop`, `bb_claim {"next":"claims/x*"}`)
 	})
 }

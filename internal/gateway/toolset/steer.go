@@ -20,7 +20,7 @@ func steerTool() Tool {
 		2, []param{
 			{"action", oneOf("cancel", "retry", "edit", "open", "finish", "pause", "resume"), ""},
 			{"keys", aList, "or one pattern, such as claims/*"},
-			{"note", aString, "why, or what to do better"},
+			{"note", aString, "for the worker, with cancel or retry"},
 			{"dependents", aFlag, "also cancel the items that need them"},
 			{"status", aString, "only items of this status"},
 			{"text", aString, ""},
@@ -209,7 +209,7 @@ func steerQueue(ctx context.Context, a *Agent, in steerInput) (*client.Observati
 	case "open":
 		op.Open, now = new(true), "is open: workers keep waiting for more items. After the last one, call bb_steer with the action finish"
 	case "finish":
-		op.Open, now = new(false), "is not open: workers stop once its items have ended"
+		op.Open, now = new(false), "takes no more work: workers stop once its items have ended"
 	case "pause":
 		op.Paused, now = new(true), "is paused: held items go on, and nothing new is granted. To end that, call bb_steer with the action resume"
 	case "resume":

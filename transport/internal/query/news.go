@@ -49,7 +49,7 @@ func (n news) answer() *wirepb.NewsAnswer {
 		out.Unread++
 		return out.Unread < transcript.CountedMost
 	})
-	n.b.SentBack(n.name, n.afterRev, func(key string) bool {
+	n.sentBack(func(key string) bool {
 		if len(out.SentBack) < newsNamed {
 			out.SentBack = append(out.SentBack, &wirepb.SentBack{Key: key, By: n.b.Lease(key).GetRetried().GetBy()})
 		} else {
@@ -79,11 +79,16 @@ func (n news) isFresh() bool {
 		fresh = isNew && (n.loop == "" || m.Loop != n.loop)
 		return isNew && !fresh
 	})
-	n.b.SentBack(n.name, n.afterRev, func(string) bool { fresh = true; return false })
+	n.sentBack(func(string) bool { fresh = true; return false })
 	if !fresh {
 		n.planChanges(func(*boardpb.Entry) bool { fresh = true; return false })
 	}
 	return fresh
+}
+
+// sentBack leaves out the items that the caller's loop has claimed again, since the grant has told it.
+func (n news) sentBack(each func(key string) bool) {
+	n.b.SentBack(n.name, n.afterRev, func(key string) bool { return n.loop != "" && n.b.Lease(key).GetLoop() == n.loop || each(key) })
 }
 
 func (n news) lost() (lost []*boardpb.Ended) {
