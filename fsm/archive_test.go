@@ -104,7 +104,7 @@ func TestAnArchivedAnswerKeepsItsQuestionClosedInASnapshot(t *testing.T) {
 	question := r.say(1, "@human may I?", 0)
 	r.say(3, "it is urgent", question)
 	answer := messageOf("yes", question)
-	answer.Actor.Principal = "w2"
+	answer.Actor.Principal, answer.GetPost().Person = "w2", true
 	r.succeeded(r.do(answer))
 	r.say(200, "thanks", question)
 	r.digestAll("", question)

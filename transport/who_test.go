@@ -92,10 +92,10 @@ func TestWhoSaysWhatEachNameDoes(t *testing.T) {
 			t.Errorf("a loop that fell silent at %v was last seen at %v", lostAt, seen)
 		}
 
-		send("idler", client.Letter{ReplyTo: first})
+		send("idler", client.Letter{ReplyTo: first, Person: true})
 		asker.Question, asker.Unread = second, 1
 		want(4, 6, asker, idler, waiter, worker)
-		send("idler", client.Letter{ReplyTo: second})
+		send("idler", client.Letter{ReplyTo: second, Person: true})
 		asker.Status, asker.Question, asker.Unread = "working", 0, 2
 		want(4, 6, asker, idler, waiter, worker)
 

@@ -62,10 +62,15 @@ func (b *board) parentOf(m *boardpb.Message) *boardpb.Message {
 	return b.message(m.Parent).GetMessage()
 }
 
-// answersQuestion tells whether a message answers a question that is not archived.
+// closes tells whether a reply closes a question. That of an agent does not, or the person would never see the question.
+func closes(reply, question *boardpb.Message) bool {
+	return reply.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && Answers(reply, question)
+}
+
+// answersQuestion tells whether a message closes a question that is not archived.
 func (b *board) answersQuestion(m *boardpb.Message) bool {
 	parent := b.message(m.Parent)
-	return Answers(m, parent.GetMessage()) && slices.Contains(b.inboxPlaces(parent), placeIn(questionOrder, m.Parent))
+	return closes(m, parent.GetMessage()) && slices.Contains(b.inboxPlaces(parent), placeIn(questionOrder, m.Parent))
 }
 
 // deliver puts a new message into its inboxes, and closes the question that it answers.
@@ -73,7 +78,7 @@ func (b *board) deliver(p *boardpb.Posted) {
 	for _, place := range b.inboxPlaces(p) {
 		b.said.Insert(place)
 	}
-	if Answers(p.Message, b.parentOf(p.Message)) {
+	if closes(p.Message, b.parentOf(p.Message)) {
 		b.said.Delete(placeIn(questionOrder, p.Message.Parent))
 	}
 }

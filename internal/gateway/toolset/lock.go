@@ -67,6 +67,9 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 	if again := slices.DeleteFunc(slices.Clone(res.Locks), func(l *boardpb.PathLock) bool { return !l.Renewed }); len(again) > 0 {
 		out.add("You already held %d of them.", len(again))
 	}
+	if !slices.Equal(paths, in.Paths) { // a model in a subdirectory may have meant a path from the top
+		out.add("From the repository's top, they are:\n%s", fencedRows(describeLocks(res.Locks), false))
+	}
 	if a.Dir == "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path, "/") }) {
 		out.add("This server takes paths as they are, and other agents name them relative to the repository's top. To keep those off, call bb_lock that way.")
 	}

@@ -48,7 +48,10 @@ func sendMessage(ctx context.Context, a *Agent, in sendInput) (*client.Observati
 		return nil, badInput("the message is for nobody: give to, or reply_to; bb_claims shows who is here")
 	}
 	for i, name := range in.To {
-		in.To[i] = strings.TrimPrefix(name, "@")
+		in.To[i] = strings.ToLower(strings.TrimPrefix(name, "@"))
+	}
+	if slices.Contains(in.To, client.Human) && strings.TrimSpace(in.Text) != "" {
+		in.Text = a.withItem(in.Text)
 	}
 	var res *boardpb.Result
 	err := a.write(ctx, func(ctx context.Context, w writer) (err error) {
@@ -147,7 +150,11 @@ func readInbox(ctx context.Context, a *Agent, in inboxInput) (*client.Observatio
 		return readExchange(ctx, a, uint64(in.Message), in)
 	}
 	_, after := a.Listener.positions()
-	page, err := a.awaitInbox(ctx, client.InboxOptions{After: after, Wait: in.Wait.wait(), Limit: inboxRows, Loop: a.loopID(ctx)})
+	loop := a.loopID(ctx)
+	page, err := a.awaitInbox(ctx, client.InboxOptions{After: after, Wait: in.Wait.wait(), Limit: inboxRows, Loop: loop})
+	if err == nil {
+		err = a.quoteForeignParents(ctx, page.Rows, loop)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"raftboard/internal/gateway/toolset"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
+	wirepb "raftboard/transport/pb"
 )
 
 func wantMatch(t *testing.T, text string, patterns ...string) {
@@ -303,5 +304,34 @@ func TestAMessageThatWasCutNamesTheCallThatShowsAllOfIt(t *testing.T) {
 		bob.call("ok", note, `msg_read {"desk":"api"}`)
 		bob.call("ok", note, `msg_read {"desk":"api","since":%q}`, token)
 		bob.call("ok", `MIDDLE`, `bb_inbox {"message":2}`)
+	})
+}
+
+func TestAnAnswerGoesToTheSessionThatAskedAndOnlyAPersonClosesTheQuestion(t *testing.T) {
+	run(t, func(t *testing.T, m, _ *model) {
+		first, second, peer, person := m.as("worker"), m.as("worker"), m.as("peer"), m.dial("pat").Board("")
+		first.Listener, second.Listener, second.Agent.Agent = new(toolset.Listener), new(toolset.Listener), "second"
+		open := func() int {
+			page, _, err := person.Inbox(t.Context(), client.InboxOptions{Questions: true})
+			return len(must(page, err).Rows)
+		}
+		first.call("ok", `sent message 1`, `bb_send {"to":["human"],"text":"May I delete tmp?"}`)
+		second.call("ok", `sent message 2`, `bb_send {"to":["human"],"text":"May I drop the table?"}`)
+		peer.call("ok", `sent message 3`, `bb_send {"reply_to":1,"text":"I wonder too."}`)
+		if n := open(); n != 2 {
+			t.Errorf("%d questions are open after an agent's reply", n)
+		}
+		must(person.Send(t.Context(), client.Letter{ReplyTo: 1, Text: "Yes.", Person: true}))
+		second.call("timeout", `^timeout: no message has come[^\n]*$`, `bb_inbox {"wait":5}`)
+		if n := open(); n != 1 {
+			t.Errorf("%d questions are open after a person's reply", n)
+		}
+
+		// Once the asker has ended, the next session of the name gets the answer, and sees what it is about.
+		asked, _, err := person.ResolveCitation(t.Context(), &wirepb.CitationQuery{Sequence: 1, Raw: true}, client.ReadOptions{})
+		if err := first.Client.Board("").AttachLoop(must(asked, err).Row.Message.Loop).Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		second.call("ok", `This answers "@human May I delete tmp\?", which this session did not send.\)\n  Yes\.`, `bb_inbox`)
 	})
 }

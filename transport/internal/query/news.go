@@ -76,7 +76,7 @@ func (n news) isFresh() bool {
 	n.b.InboxNewestFirst(n.name, func(p *boardpb.Posted) bool {
 		m := p.Message
 		isNew := m.Rev > n.afterRev && m.Sequence > n.afterMessage
-		fresh = isNew && (n.loop == "" || m.Loop != n.loop)
+		fresh = isNew && transcript.IsForSession(n.b, p, n.name, n.loop)
 		return isNew && !fresh
 	})
 	n.sentBack(func(string) bool { fresh = true; return false })

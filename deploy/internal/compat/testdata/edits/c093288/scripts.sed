@@ -19,7 +19,7 @@ s/\(claims\/x-large '"yes | head -c\) 70000"/\1 400000"/
 
 # Codex passes on only the variables that its configuration names, and unattended it uses only tools that are approved.
 s/\(env_vars = \\\["RAFTBOARD_TOKEN"\)\\\]\$'$/\1[],]'/
-/^http_headers.Raftboard-Agent = "scout"$/s/$/\ndefault_tools_approval_mode = "approve"\nrequired = true/
+s/^cmp stdout codex.toml$/stdout '^\\[mcp_servers.raftboard\\]\\nurl = "https:..n1:8972.mcp.board=default\&toolsets=phases"\\nbearer_token_env_var = "RAFTBOARD_TOKEN"\\nhttp_headers.Raftboard-Agent = "scout"$'/
 
 # Without --url, the hook now calls the bridge.
 s|^exits 2 raftboard mcp config claude-code --hook$|& --url https://n1:8972|

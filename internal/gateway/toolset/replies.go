@@ -1,0 +1,44 @@
+package toolset
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	wirepb "raftboard/transport/pb"
+)
+
+// Several sessions may share a name, as all agents of one worker do. This file keeps their conversations apart.
+
+// withItem names the agent's item in a question, because its name may not tell a person who asks.
+func (a *Agent) withItem(text string) string {
+	if a.Item == nil {
+		return text
+	}
+	return text + "\n(asked while working on " + a.Item.Key + ")"
+}
+
+// quoteForeignParents shows what each reply answers, unless the loop sent that itself. An inbox also has the replies to
+// sessions of the name that have ended, and a model must not take their "yes" for its own.
+func (a *Agent) quoteForeignParents(ctx context.Context, rows []*wirepb.ProjectRow, loop string) error {
+	for i, row := range rows {
+		if row.Message.Parent == 0 {
+			continue
+		}
+		cited, _, err := a.board().ResolveCitation(ctx, &wirepb.CitationQuery{Sequence: row.Message.Parent, Raw: true}, client.ReadOptions{})
+		if err != nil {
+			return err
+		}
+		parent, whose := cited.GetRow().GetMessage(), ""
+		if loop != "" && parent.GetLoop() == loop {
+			continue
+		} else if loop != "" {
+			whose = ", which this session did not send"
+		}
+		rows[i] = proto.CloneOf(row)
+		rows[i].Message.Content = fmt.Sprintf("(This answers %q%s.)\n%s", preview(parent.GetContent()), whose, row.Message.Content)
+	}
+	return nil
+}
