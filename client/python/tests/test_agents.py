@@ -49,8 +49,8 @@ def test_tools_answer_with_text_for_the_model(board):
 
 
 def test_an_empty_queue_is_an_ordinary_answer_to_a_loose_input(board):
-    answer = board.request("POST", "tools/bb_claim", {"next": "claims/*", "ttl": 0, "wait": "0", "wait_for_previous": True})
-    assert answer["outcome"] == "timeout"
+    loose = {"next": "claims/*", "ttl": 0, "wait": "0", "wait_for_previous": True}
+    assert board.call_tool("bb_claim", loose).startswith("timeout: nothing to claim")
     assert {"shared_memory", "swarm_wait"} <= {tool["name"] for tool in board.tools("memory")}
     assert "schema" not in board.call_tool("swarm_wait", {"timeout": "0"})
 

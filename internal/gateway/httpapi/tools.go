@@ -56,5 +56,7 @@ func (t tools) run(q *request, in *runToolInput) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return q.observed(seen, toolset.Failed(in.Name, seen))
+	// No model sees the status, and a program takes 200 for a grant or for a phase's data.
+	gotNothing := seen.Outcome != "ok" && (in.Name == "bb_claim" || in.Name == "phase_read")
+	return q.observed(seen, gotNothing || toolset.Failed(in.Name, seen))
 }

@@ -11,6 +11,7 @@ func TestARefusedToolCallIsAProblemWithTextForTheModel(t *testing.T) {
 		c.call(200, "POST /tools/bb_list", "")
 		c.call(200, "POST /tools/bb_claim", `{"key":"claims/a"}`, "Raftboard-Agent: ann").want(`{"text":"~lease: "}`)
 		c.call(409, "POST /tools/bb_claim", `{"key":"claims/a"}`, "Raftboard-Agent: bob").want(`{"outcome":"held","text":"~bb_"}`)
+		c.call(409, "POST /tools/bb_claim", `{"next":"claims/none-*"}`, "Raftboard-Agent: bob").want(`{"outcome":"timeout"}`)
 		c.call(200, "POST /tools/bb_lock", `{"paths":["a.go"]}`, "Raftboard-Agent: ann").want(`{"text":"~until your claim of claims/a ends"}`)
 		c.call(200, "POST /tools/bb_steer", `{"action":"pause","keys":["claims/x*"]}`)
 		c.call(200, "POST /items/release", `{"key":"claims/a"}`)

@@ -15,8 +15,8 @@ import (
 // useTool runs a model's call, and adds the news to the answer.
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
 	agent := &toolset.Agent{Loops: &lease.Loops{}, Dir: ".", Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
-	// In a worker's loop the tools serve its one item, as those of the bridge do.
-	if item, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE")); err == nil && item.Loop == a.g.Loop {
+	// Under --require-finish the tools serve the worker's one item, as those of the bridge do. Other jobs may claim more keys.
+	if item, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE")); err == nil && item.Loop == a.g.Loop && cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" {
 		agent.Item = &item
 	}
 	return agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { return a.runTool(ctx, agent, name, input) })

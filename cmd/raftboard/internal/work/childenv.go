@@ -18,7 +18,7 @@ import (
 
 // childEnv is the environment of a command that works under a lease. The prerequisites go into a
 // file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
-func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanUp func(), err error) {
+func (a *app) childEnv(held *client.Lease, urls *nodeURLs, requireFinish bool) (env []string, cleanUp func(), err error) {
 	needs, cleanUp := os.DevNull, func() {}
 	if len(held.Needs()) > 0 {
 		if needs, err = writeNeeds(held.Needs()); err != nil {
@@ -29,7 +29,7 @@ func (a *app) childEnv(held *client.Lease, urls *nodeURLs) (env []string, cleanU
 	handle := handleOf(held)
 	env = append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+handle.Loop, "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
-		"RAFTBOARD_NEEDS_FILE="+needs,
+		"RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
 		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef())
 	if urls != nil { // an inherited URL belongs to another cluster, so it must go even if none is found

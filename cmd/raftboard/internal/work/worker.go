@@ -172,7 +172,7 @@ func (a *app) workOn(ctx context.Context, lease *client.Lease, runner *job.Runne
 	if err != nil {
 		return nil, err
 	}
-	env, cleanUp, err := a.childEnv(lease, urls)
+	env, cleanUp, err := a.childEnv(lease, urls, runner.RequireFinish)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
