@@ -8,6 +8,9 @@ import (
 // Resolve returns path relative to the top of the Git work tree that contains it, with slashes. A relative path counts from
 // dir, or from the working directory if dir is empty. Symbolic links to directories are followed, and the file need not exist.
 //
+// A submodule counts from the tree around it. So does another nested repository, if that is the tree of dir.
+// A linked work tree is a top of its own.
+//
 // Outside a work tree the result is relative to dir if the path is below dir, and otherwise it is the path as given.
 // An empty path stays empty, so that an unset variable does not name a whole directory.
 func Resolve(dir, path string) string {
@@ -23,19 +26,24 @@ func Resolve(dir, path string) string {
 	full = followLinks(filepath.Clean(full))
 
 	top, found := topOf(full)
-	if _, entered := below(top, base); found && top == full && !entered {
-		// Named from outside, a submodule is one entry of the tree around it. Its own name, ".", would cover everything.
-		if outer, nested := topOf(filepath.Dir(full)); nested {
-			top = outer
-		}
-	}
-	if !found {
+	if found {
+		top = countFrom(top, base, full)
+	} else {
 		top = base
 	}
 	if rel, ok := below(top, full); ok {
 		return rel
 	}
 	return filepath.ToSlash(path)
+}
+
+// Top returns the top of the nearest Git work tree at or above the working directory.
+func Top() (top string, found bool) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", false
+	}
+	return topOf(followLinks(dir))
 }
 
 // followLinks resolves the longest leading part of an absolute path that is an existing directory.

@@ -40,7 +40,7 @@ func check(t *testing.T, at func(string) string, examples []example) {
 }
 
 func TestAPathCountsFromTheTopOfItsWorkTree(t *testing.T) {
-	at := tree(t, "repo/.git/", "repo/src/a.go", "repo/lib/.git", "repo/trees/fix/.git", "linked/.git", "linked/src/", "plain/sub/")
+	at := tree(t, "repo/.git/", "repo/src/a.go", "linked/.git", "linked/src/", "plain/sub/")
 	check(t, at, []example{
 		{"repo", "src/a.go", "src/a.go"},
 		{"repo/src", "a.go", "src/a.go"},
@@ -53,15 +53,46 @@ func TestAPathCountsFromTheTopOfItsWorkTree(t *testing.T) {
 		{"plain", at("repo/src/a.go"), "src/a.go"},
 		{"plain", at("repo"), "."},
 		{"linked/src", "a.go", "src/a.go"},
-		{"repo", "trees/fix/src/a.go", "src/a.go"},
-		{"repo", "lib/x.c", "x.c"},
-		{"repo", "lib", "lib"},
-		{"repo/lib", ".", "."},
 
 		{"plain", "sub/../x", "x"},
 		{"plain", at("plain/sub/x"), "sub/x"},
 		{"plain/sub", "../x", "../x"},
 		{"repo", at("plain/x"), filepath.ToSlash(at("plain/x"))},
+	})
+}
+
+func TestARepositoryInsideAnotherCountsByItsKind(t *testing.T) {
+	at := tree(t, "repo/.git/", "repo/src/", "repo/lib/deep/", "repo/added/.git/", "repo/vendor/sub/.git/", "repo/trees/fix/lib/", "plain/")
+	for name, text := range map[string]string{
+		"repo/.gitmodules":           "[submodule \"added\"]\n\tpath = added\n",
+		"repo/lib/.git":              "gitdir: ../.git/modules/lib\n",
+		"repo/lib/deep/.git":         "gitdir: ../../.git/modules/lib/modules/deep\n",
+		"repo/trees/fix/.git":        "gitdir: " + at("repo/.git/worktrees/fix") + "\n",
+		"repo/trees/fix/.gitmodules": "[submodule \"lib\"]\n\tpath = lib\n",
+		"repo/trees/fix/lib/.git":    "gitdir: ../../../.git/worktrees/fix/modules/lib\n",
+	} {
+		if err := os.WriteFile(at(name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check(t, at, []example{
+		{"repo", "lib/x.c", "lib/x.c"},
+		{"repo/lib", ".", "lib"},
+		{"repo/lib/deep", "x.c", "lib/deep/x.c"},
+		{"repo/added", "x.c", "added/x.c"},
+		{"plain", at("repo/lib/x.c"), "lib/x.c"},
+
+		{"repo", "vendor/sub/x.go", "vendor/sub/x.go"},
+		{"repo/src", "../vendor/sub", "vendor/sub"},
+		{"repo/lib", "../vendor/sub/x.go", "vendor/sub/x.go"},
+		{"repo/vendor/sub", "x.go", "x.go"},
+		{"repo/vendor/sub", "../../README.md", "README.md"},
+		{"plain", at("repo/vendor/sub/x.go"), "x.go"},
+
+		{"repo", "trees/fix/src/a.go", "src/a.go"},
+		{"repo", "trees/fix/lib/x.c", "lib/x.c"},
+		{"repo", "trees/fix", "trees/fix"},
+		{"repo/trees/fix", ".", "."},
 	})
 }
 

@@ -1,0 +1,65 @@
+package workpath
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// countFrom climbs from the nearest top of a path to the one that it counts from, for a caller in the directory base.
+func countFrom(top, base, full string) string {
+	home, inTree := topOf(base)
+	if inTree {
+		home = outsideSubmodules(home)
+	}
+	for {
+		top = outsideSubmodules(top)
+		outer, nested := around(top)
+		if _, entered := below(top, base); !nested || entered {
+			return top
+		}
+		_, inHome := below(home, top)
+		// Named from outside, any repository is one entry of the tree around it. Its own name, ".", would cover everything.
+		if top != full && (!inTree || !inHome || isLinked(top)) {
+			return top
+		}
+		top = outer
+	}
+}
+
+func outsideSubmodules(top string) string {
+	for {
+		outer, nested := around(top)
+		if !nested || !isSubmodule(outer, top) {
+			return top
+		}
+		top = outer
+	}
+}
+
+// around finds the work tree that contains another.
+func around(top string) (outer string, nested bool) {
+	outer, nested = topOf(filepath.Dir(top))
+	return outer, nested && outer != top
+}
+
+// isSubmodule also reads .gitmodules, because a clone that was added in place keeps its .git directory.
+func isSubmodule(outer, top string) bool {
+	rel, _ := below(outer, top)
+	listed, _ := os.ReadFile(filepath.Join(outer, ".gitmodules")) // most trees have none
+	for line := range strings.Lines(string(listed)) {
+		if name, value, _ := strings.Cut(line, "="); strings.TrimSpace(name) == "path" && strings.Trim(strings.TrimSpace(value), `"`) == rel {
+			return true
+		}
+	}
+	return strings.Contains(gitDir(top), ".git/modules/") && !isLinked(top)
+}
+
+func isLinked(top string) bool { return path.Base(path.Dir(gitDir(top))) == "worktrees" }
+
+// gitDir is where a .git file points, with slashes. It is empty for a .git directory.
+func gitDir(top string) string {
+	text, _ := os.ReadFile(filepath.Join(top, ".git"))
+	return filepath.ToSlash(strings.TrimSpace(strings.TrimPrefix(string(text), "gitdir:")))
+}
