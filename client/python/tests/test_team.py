@@ -44,6 +44,24 @@ def test_blocks_exclude_each_other_and_the_next_in_line_gets_the_paths(board, bo
     assert held(board) == []
 
 
+def test_a_block_that_was_not_entered_does_not_pass_for_a_grant(board, options):
+    for client, statement in (board, "`with "), (raftboard.AsyncBoard(**options), "`async with "):
+        with pytest.raises(TypeError, match=statement):
+            bool(client.lock("src"))
+        for block in client.claim("claims/a"), client.claim_all(["claims/a"]), client.lock_phase("plan"):
+            with pytest.warns(RuntimeWarning, match=statement) as caught:
+                assert block
+            assert caught[0].filename == __file__
+    with board.claim("claims/a") as lease, pytest.raises(TypeError, match="until it is entered"):
+        bool(lease.lock("src"))
+
+
+@pytest.mark.parametrize(("path", "warning"), [("docs/*.md", "no wildcards"), ("/home/ann/a.go", "is absolute")])
+def test_a_path_that_protects_nothing_gets_a_warning(board, path, warning):
+    with pytest.warns(UserWarning, match=warning), board.lock(path) as lock:
+        assert lock
+
+
 def test_a_lock_is_taken_and_given_back_once_when_answers_get_lost(relay, bob):
     relay.lose_first_answers()
     with relay.board.lock("src") as lock:

@@ -19,7 +19,7 @@ func inboxRoutes() group {
 			handler: handle(readInbox), answer: "Inbox"},
 		{method: "POST", path: onBoard + "/inbox/read", id: "markRead", summary: "Mark your messages or your news as read",
 			handler: handle(markRead), answer: "Result"},
-		{method: "GET", path: onBoard + "/questions", id: "listQuestions", summary: "Read or wait for the messages to human that nobody has answered",
+		{method: "GET", path: onBoard + "/questions", id: "listQuestions", summary: "Read or wait for the messages to human that no person has answered",
 			handler: handle(listQuestions), answer: "Inbox"},
 		{method: "GET", path: onBoard + "/news", id: "getNews", summary: "Read or wait for what you should hear of",
 			handler: handle(getNews), answer: `rev:int fresh:bool unread:int senders:[string] lost:[Ended] sent_back:[SentBack] plan:[PlanChange]

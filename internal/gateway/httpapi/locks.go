@@ -3,6 +3,8 @@ package httpapi
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
@@ -14,7 +16,7 @@ func lockRoutes() group {
 	const one = onBoard + "/locks/{lock}"
 	return group{name: "locks", about: "Locks on paths, with which agents keep off each other's files.", routes: []route{
 		{method: "POST", path: onBoard + "/locks", id: "lockPaths", summary: "Lock paths, all or none",
-			handler: handle(lockPaths), answer: "...Result generation:int locks:[PathLock] loop lock"},
+			handler: handle(lockPaths), answer: "...Result generation:int locks:[PathLock] loop lock warnings?:[string]"},
 		{method: "GET", path: onBoard + "/locks", id: "listLocks", summary: "List the locks on paths, and who waits for some",
 			handler: handle(listLocks), answer: "rev:int locks:[PathLock] waiting:[PathLock] has_more?:bool next?"},
 		{method: "POST", path: onBoard + "/locks/release", id: "unlockPaths", summary: "End your locks on and below some paths",
@@ -63,7 +65,20 @@ func lockPaths(q *request, in *struct {
 		return written(res, err)
 	}
 	res.Loop = h.Loop
-	return append(jsonform.Result(res), jsonform.Obj("lock", h.String())...), nil
+	o := append(jsonform.Result(res), jsonform.Obj("lock", h.String())...)
+	o.AddSet("warnings", pathWarnings(in.Paths))
+	return o, nil
+}
+
+// pathWarnings names the first path of each kind that is granted, but that the command line and MCP would never ask for.
+func pathWarnings(paths []string) (warnings []string) {
+	if i := slices.IndexFunc(paths, func(path string) bool { return strings.Contains(path, "*") }); i >= 0 {
+		warnings = append(warnings, fmt.Sprintf("%q locks only that very name, because paths have no wildcards: lock the directory", paths[i]))
+	}
+	if i := slices.IndexFunc(paths, func(path string) bool { return strings.HasPrefix(path, "/") }); i >= 0 {
+		warnings = append(warnings, fmt.Sprintf("%q is absolute, and others lock the files of a repository by paths from its top: give such a path", paths[i]))
+	}
+	return warnings
 }
 
 func unlockPaths(q *request, in *struct {

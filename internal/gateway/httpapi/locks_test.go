@@ -218,3 +218,9 @@ func TestBelowLevel3TheTeamsWritesAreRefusedAndItsReadsWork(t *testing.T) {
 		}
 	})
 }
+
+func TestAGrantWarnsOfPathsThatProtectNothing(t *testing.T) {
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /locks", `{"paths":["src","docs/*.md","/home/ann/a.go"]}`).want(`{"warnings":["~no wildcards","~is absolute"]}`)
+	})
+}

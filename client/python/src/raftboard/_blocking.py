@@ -2,10 +2,11 @@
 
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, closing
+from contextlib import AbstractContextManager, closing
 from functools import partial, wraps
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
 
+from ._block import AsyncBlock
 from ._board import AsyncBoard
 from ._causes import StopWork
 from ._client import Client
@@ -39,7 +40,7 @@ def _iterate(method: Callable[Concatenate[Any, P], AsyncIterator[T]]) -> Callabl
 
 
 def _enter(
-    method: Callable[Concatenate[Any, P], AbstractAsyncContextManager[T]], convert: Callable[[T], U]
+    method: Callable[Concatenate[Any, P], AsyncBlock[T]], convert: Callable[[T], U]
 ) -> Callable[Concatenate[Any, P], AbstractContextManager[U, None]]:
     return _adapt(method, lambda manager: _Block(manager, convert))
 
@@ -63,7 +64,7 @@ class _Steps(Generic[T]):
 
 
 class _Block(Generic[T, U]):
-    def __init__(self, manager: AbstractAsyncContextManager[T], convert: Callable[[T], U]) -> None:
+    def __init__(self, manager: AsyncBlock[T], convert: Callable[[T], U]) -> None:
         self._manager, self._convert = manager, convert
 
     def __enter__(self) -> U:
@@ -71,6 +72,9 @@ class _Block(Generic[T, U]):
 
     def __exit__(self, *exception: Any) -> None:
         drive(self._manager.__aexit__(*exception))
+
+    def __bool__(self) -> bool:
+        return self._manager.truth("with")
 
 
 class Watch(_Steps[Event]):

@@ -105,7 +105,7 @@ class InboxCalls(Client):
         return sent
 
     async def reply(self, message: int, text: str, *, person: bool = False, idempotency_key: str | None = None) -> Sent:
-        """Answer the message with this number. Its author gets the answer."""
+        """Answer the message with this number. Its author gets the answer. Only `person` closes a question."""
         return await self.send((), text, reply_to=message, person=person, idempotency_key=idempotency_key)
 
     async def ask(self, to: str | Sequence[str], text: str, *, wait: float = 600) -> Message | None:
@@ -123,7 +123,7 @@ class InboxCalls(Client):
         return self._messages("inbox", {"answers_to": message}, wait)
 
     def questions(self, *, wait: float = 0) -> AsyncIterator[Message]:
-        """Iterate over the messages to "human" that nobody has answered, until `wait` seconds pass without another."""
+        """Iterate over the messages to "human" that wait for a person, until `wait` seconds pass without another."""
         return self._messages("questions", {}, wait)
 
     async def inbox(

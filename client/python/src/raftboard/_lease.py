@@ -1,10 +1,12 @@
 """A lease as its holder sees it."""
 
 import asyncio
+import warnings
 from collections.abc import AsyncIterator, Sequence
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from contextlib import suppress
 from typing import Any
 
+from ._block import AsyncBlock, lock_block
 from ._engine import Runner, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node
 from ._holding import Hold, failure_reason, release_later, retry_delay
@@ -158,11 +160,13 @@ class AsyncLock(PathGrant, AsyncGrant):
         return Result.parse(await self._run(self._held.renew()))
 
 
-@asynccontextmanager
+@lock_block
 async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[AsyncLock]:
     async with claim.scope(run):
         await run(claim.acquire(wait))
         hold = claim.holds[0] if claim.holds else None
+        for warning in claim.answer.get("warnings", ()):
+            warnings.warn(warning, stacklevel=1)
         yield AsyncLock(claim.answer, hold, run)
 
 
@@ -215,7 +219,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         self.check()
         return Result.parse(await self._run(self._held.renew(extend)))
 
-    def lock(self, paths: Paths, *, wait: float = 0) -> AbstractAsyncContextManager[AsyncLock]:
+    def lock(self, paths: Paths, *, wait: float = 0) -> AsyncBlock[AsyncLock]:
         """Lock paths for this item, as `board.lock` does. The lock ends with the lease at the latest."""
         return hold_lock(ItemLockClaim(self._held.session, paths, self.handle, self._held), wait, self._run)
 

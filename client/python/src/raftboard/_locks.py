@@ -1,10 +1,10 @@
 """Locks on paths, with which agents keep off each other's files."""
 
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import PurePath
 
+from ._block import lock_block
 from ._client import Client
 from ._engine import log
 from ._errors import needs_new_node
@@ -26,7 +26,7 @@ class Unlocked(Record):
 
 
 class LockCalls(Client):
-    @asynccontextmanager
+    @lock_block
     async def lock(
         self, paths: Paths, *, wait: float = 0, ttl: float | None = None, lease: str | None = None
     ) -> AsyncIterator[AsyncLock]:

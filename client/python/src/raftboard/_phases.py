@@ -1,10 +1,10 @@
 """Phases and their locks."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any, Literal
 
+from ._block import claim_block
 from ._client import Client
 from ._engine import now
 from ._holding import Claim, Hold
@@ -157,7 +157,7 @@ class PhaseCalls(Client):
         """Reopen a completed phase, which marks the phases that were built from it as stale."""
         return await self._write(post(f"phases/{phase}/reopen"))
 
-    @asynccontextmanager
+    @claim_block
     async def lock_phase(self, phase: str, *, ttl: float | None = None) -> AsyncIterator[AsyncPhaseLock]:
         """Hold a phase's lock for the length of a `with` block. Test it with `if`, as with `claim`."""
         claim = PhaseClaim(self._session, phase, ttl)

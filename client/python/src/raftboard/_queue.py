@@ -3,10 +3,10 @@
 import asyncio
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import asynccontextmanager
 from typing import Any
 
 from ._backlog import Item, Posted, item_json, prepare
+from ._block import claim_block
 from ._causes import StopWork
 from ._client import Client
 from ._config import setting
@@ -93,7 +93,7 @@ class QueueCalls(Client):
                 raise Error(answer)
             return answer
 
-    @asynccontextmanager
+    @claim_block
     async def claim(
         self,
         key: str | None = None,
@@ -128,7 +128,7 @@ class QueueCalls(Client):
             leases = await self._acquire(claim, wait)
             yield leases[0] if leases else AsyncLease(claim.answer, None, self._run)
 
-    @asynccontextmanager
+    @claim_block
     async def claim_all(
         self, keys: Sequence[str], *, ttl: float | None = None, wait: float = 0
     ) -> AsyncIterator[list[AsyncLease]]:
@@ -137,7 +137,7 @@ class QueueCalls(Client):
         async with claim.scope(self._run):
             yield await self._acquire(claim, wait)
 
-    @asynccontextmanager
+    @claim_block
     async def adopt(self, handle: str | None = None) -> AsyncIterator[AsyncLease]:
         """Like `claim`, for a lease that the same principal got elsewhere, such as over MCP.
 

@@ -1,0 +1,55 @@
+"""The object that a `with` statement enters. It holds nothing itself, so testing its truth is a mistake."""
+
+import warnings
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from functools import wraps
+from typing import Any, Generic, ParamSpec, TypeVar
+
+P = ParamSpec("P")
+T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
+
+
+class AsyncBlock(Generic[T]):
+    def __init__(self, steps: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
+        self._manager, self._name, self._strict = asynccontextmanager(steps)(), name, strict
+
+    async def __aenter__(self) -> T:
+        return await self._manager.__aenter__()
+
+    async def __aexit__(self, *exception: Any) -> bool | None:
+        return await self._manager.__aexit__(*exception)
+
+    def __call__(self, function: F) -> F:
+        """Decorate a coroutine function, as the managers of contextlib do."""
+        return self._manager(function)
+
+    def __bool__(self) -> bool:
+        return self.truth("async with")
+
+    def truth(self, statement: str) -> bool:
+        call = f"{self._name}(...)"
+        message = f"{call} takes nothing until it is entered: write `{statement} ….{call} as held:`, and test `held`"
+        if self._strict:
+            raise TypeError(message)
+        warnings.warn(message, RuntimeWarning, stacklevel=3)
+        return True
+
+
+def _blocks(steps: Callable[P, AsyncIterator[T]], name: str, strict: bool) -> Callable[P, AsyncBlock[T]]:
+    @wraps(steps)
+    def make(*args: P.args, **kwargs: P.kwargs) -> AsyncBlock[T]:
+        return AsyncBlock(lambda: steps(*args, **kwargs), name, strict)
+
+    return make
+
+
+def lock_block(steps: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+    """Like `asynccontextmanager`, but a test of the block's truth raises."""
+    return _blocks(steps, "lock", strict=True)
+
+
+def claim_block(steps: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+    """Like `lock_block`, but it only warns, because programs for earlier releases may tell a block from None so."""
+    return _blocks(steps, steps.__name__, strict=False)
