@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/mcpconfig"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/internal/hint"
+	"raftboard/internal/workpath"
 )
 
 type mcpConfigOptions struct {
@@ -134,6 +135,7 @@ func (a *app) mergeMCPConfig(config mcpconfig.Config, host mcpconfig.Host, o mcp
 	})
 	switch {
 	case err != nil:
+		return err
 	case !changed:
 		a.console.Warn("%s already has this configuration", path)
 	case len(merged.Replaced) > 0:
@@ -141,7 +143,15 @@ func (a *app) mergeMCPConfig(config mcpconfig.Config, host mcpconfig.Host, o mcp
 	default:
 		a.console.Warn("%s now has this configuration", path)
 	}
-	return err
+	if merged.OffBy != "" {
+		a.console.Warn("note: %s in %s switches it off; remove that setting to use it", merged.OffBy, path)
+	}
+	if top, found := workpath.Top(); found && !fs.Changed("file") && !filepath.IsAbs(path) {
+		if _, err := os.Lstat(".git"); err != nil {
+			a.console.Warn("note: a host that starts at the top of the work tree does not read this file; for that, repeat the command in %s", top)
+		}
+	}
+	return nil
 }
 
 // bridgeCommand repeats the flags of this command line. Its paths are absolute, because a host has

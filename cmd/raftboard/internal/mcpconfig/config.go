@@ -16,6 +16,8 @@ type Config struct {
 	document object
 	// combine adds the document to old, which holds the user's settings.
 	combine func(old object) error
+	// switchedOff names the user's setting with which the host ignores this configuration, or returns "".
+	switchedOff func(merged object) string
 }
 
 // String returns the text of a file that holds nothing else.
@@ -30,6 +32,14 @@ func (h Host) Config(s Server) Config {
 			combineEntry(old, entry, s)
 		}
 		return err
+	}, func(merged object) string {
+		switch entry, _ := descend(merged, h.section, serverName); {
+		case entry["enabled"] == false:
+			return h.section + "." + serverName + ".enabled"
+		case entry["disabled"] == true:
+			return h.section + "." + serverName + ".disabled"
+		}
+		return ""
 	}}
 }
 

@@ -22,7 +22,14 @@ func Hooks(s Server) Config {
 	always := []object{{"hooks": []object{news}}}
 	events := plain(object{"UserPromptSubmit": always, "PostToolBatch": always,
 		"PreToolUse": []object{{"matcher": "Edit|Write|MultiEdit|NotebookEdit", "hooks": []object{edit}}}})
-	return Config{jsonSyntax{}, object{"hooks": events}, func(document object) error { return combineHooks(document, events) }}
+	return Config{jsonSyntax{}, object{"hooks": events}, func(document object) error { return combineHooks(document, events) }, hooksSwitchedOff}
+}
+
+func hooksSwitchedOff(merged object) string {
+	if off, _ := merged["disableAllHooks"].(bool); off {
+		return "disableAllHooks"
+	}
+	return ""
 }
 
 func bridgeHook(timeoutSeconds int) object {

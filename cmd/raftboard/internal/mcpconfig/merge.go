@@ -20,6 +20,7 @@ type syntax interface {
 type Merged struct {
 	Text     string
 	Replaced []string // the names of settings that had another value, or that are gone
+	OffBy    string   // the name of a setting that stays, and with which the host ignores the configuration
 }
 
 // Merge adds the configuration to the text of a file, which may be empty. A second merge changes nothing.
@@ -37,7 +38,7 @@ func (c Config) Merge(text string) (Merged, error) {
 		return Merged{}, err
 	}
 	if same(old, want) {
-		return Merged{Text: text}, nil
+		return Merged{Text: text, OffBy: c.switchedOff(want)}, nil
 	}
 	if text, err = c.syntax.edit(text, newline, old, want); err != nil {
 		return Merged{}, err
@@ -45,7 +46,7 @@ func (c Config) Merge(text string) (Merged, error) {
 	if got, err := c.syntax.parse(text); err != nil || !same(got, want) {
 		return Merged{}, errors.New("its layout cannot be edited safely")
 	}
-	return Merged{text, replaced("", old, want)}, nil
+	return Merged{text, replaced("", old, want), c.switchedOff(want)}, nil
 }
 
 // descend finds the object at a path, and creates what is missing.
