@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -34,7 +36,12 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 	if letter.ReplyTo > 0 {
 		post.Under, post.OnParentsDesk = &boardpb.Post_Parent{Parent: letter.ReplyTo}, true
 	}
-	return w.Say(ctx, post)
+	res, err := w.Say(ctx, post)
+	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" { // the board speaks of desks
+		refused.Result.Message = fmt.Sprintf("there is no message %d that can be answered", letter.ReplyTo)
+		refused.Result.Hint = "give the number of a message in your inbox, or of an open question"
+	}
+	return res, err
 }
 
 // InboxOptions choose the messages of [Board.Inbox]. The zero value is the caller's unread ones.
@@ -44,12 +51,13 @@ type InboxOptions struct {
 	Limit     uint32        // 0: 20; at most 200
 	Wait      time.Duration // how long to wait if there is none
 	AnswersTo uint64        // instead: what others have answered to this message
-	Questions bool          // instead: the messages to Human that nobody has answered
+	Questions bool          // instead: the messages to Human that no person has answered
 	Loop      string        // leave out what this loop sent, for sessions that share a name
 }
 
 // Inbox reads the messages that mention the caller or answer its messages, the oldest first. They repeat until you
-// give the last one's number to MarkRead, so a crash loses none. A wait goes on across changes of the leader.
+// give the last one's number to MarkRead, so a crash loses none. A wait goes on across changes of the leader,
+// and through an outage if the board has answered this client before.
 func (b *Board) Inbox(ctx context.Context, opts InboxOptions) (*wirepb.InboxAnswer, Read, error) {
 	resp, at, err := b.readUntil(ctx, opts.Wait, func(waitMs int64) *wirepb.ReadRequest {
 		return &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Inbox{Inbox: &wirepb.InboxQuery{Name: opts.Name, After: opts.After,
@@ -95,7 +103,10 @@ func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(
 	for until, early := time.Now().Add(wait), 0; ; {
 		asked := time.Now()
 		resp, at, err := b.read(ctx, ReadOptions{}, request(min(max(0, until.Sub(asked)), heldTry).Milliseconds()))
-		if err != nil || enough(resp) || time.Until(until) < time.Millisecond {
+		// A caller inside a node gets the error, because its own caller can turn to another node.
+		outage := (errors.Is(err, ErrUnavailable) || CodeOf(err) == boardpb.Code_CODE_READ_TIMEOUT) &&
+			b.c.node == nil && b.Incarnation() != "" && b.c.mayTry(ctx) == nil
+		if err != nil && !outage || enough(resp) || time.Until(until) < time.Millisecond {
 			return resp, at, err
 		}
 		if time.Since(asked) > time.Second {

@@ -35,7 +35,7 @@ export function teamTests() {
     await audit(page, "needs-you");
 
     await replyBox(page, mine).pressSequentially("Tabs, ");
-    await Promise.all(earlier.map((reply_to) => board.call("inbox", { reply_to, text: "Yes." })));
+    await Promise.all(earlier.map((reply_to) => board.call("inbox", { reply_to, text: "Yes.", person: true })));
     const [second, third] = [await board.ask("ann", "Which licence?"), await board.ask("bob", "Which name?")];
     await question(page, third).waitFor();
     await page.keyboard.type("please.");
@@ -44,7 +44,7 @@ export function teamTests() {
     await see(page, "Replied to scout.");
 
     await page.keyboard.type("MIT"); // the focus has moved to the next question
-    await board.call("inbox", { reply_to: second, text: "Apache." });
+    await board.call("inbox", { reply_to: second, text: "Apache.", person: true });
     await see(question(page, second), "no longer open");
     await page.keyboard.type("!");
     await go(page, "asking/questions");

@@ -3,6 +3,7 @@ package team
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -58,7 +59,7 @@ raftboard inbox --questions`,
 	c.Flags().BoolVar(&f.peek, "peek", false, "leave the messages unread for now")
 	c.Flags().BoolVar(&f.all, "all", false, "also show the messages that you have read")
 	c.Flags().Uint64Var(&f.after, "after", 0, "show the messages after this number, whether read or not")
-	c.Flags().BoolVar(&f.Questions, "questions", false, "show the messages to human that nobody has answered")
+	c.Flags().BoolVar(&f.Questions, "questions", false, "show the messages to human that no person has answered")
 	c.Flags().StringVar(&f.Name, "of", "", "show the inbox of this name instead of your own")
 	c.Flags().Uint32Var(&f.Limit, "limit", inboxPage, "show at most this many messages")
 	cli.CompleteFlag(c, "of", a.completeNames)
@@ -70,7 +71,12 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if err != nil {
 		return err
 	}
-	got, rev, err := readInbox(ctx, b, f.InboxOptions)
+	atOnce := f.InboxOptions
+	atOnce.Wait = 0 // a wait outlasts an outage only once a node has answered, so that a wrong address fails at once
+	got, rev, err := readInbox(ctx, b, atOnce)
+	if err == nil && len(got.GetRows()) == 0 && f.Wait > 0 {
+		got, rev, err = readInbox(ctx, b, f.InboxOptions)
+	}
 	if err != nil {
 		return cli.Refused(err)
 	}
@@ -85,7 +91,13 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if len(rows) == 0 && f.Wait > 0 {
 		return &exitcode.Refused{Result: &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT, Message: fmt.Sprintf("%s within %v", empty, f.Wait)}}
 	}
-	view := messagesView(jsonform.Inbox(rev, got), rows, empty)
+	var askers []string
+	if f.Questions && !a.console.Out.Machine() {
+		for _, row := range rows {
+			askers = append(askers, row.GetMessage().GetAuthor().GetId())
+		}
+	}
+	view := messagesView(jsonform.Inbox(rev, got), rows, empty, absent(ctx, b, askers))
 	if len(rows) == 0 {
 		return a.console.Out.Print(view)
 	}
@@ -105,7 +117,11 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 		a.console.Warn("there are more messages: %s", next)
 	}
 	if f.Questions && !a.console.Out.Machine() {
-		a.console.Suggest("to answer: {reply $number --person}", numberOf(rows[0]))
+		if len(rows) == 1 {
+			a.console.Suggest("to answer: {reply $number --person}", last)
+		} else {
+			a.console.Suggest("to answer message N: {reply N --person}")
+		}
 	}
 	return nil
 }
@@ -130,13 +146,13 @@ func readInbox(ctx context.Context, b *client.Board, opts client.InboxOptions) (
 func numberOf(row *wirepb.ProjectRow) uint64 { return row.GetMessage().GetSequence() }
 
 // messagesView shows each message in full under a heading. The text is indented, so that it cannot pass for a heading.
-func messagesView(whole jsonform.Object, rows []*wirepb.ProjectRow, empty string) render.View {
+func messagesView(whole jsonform.Object, rows []*wirepb.ProjectRow, empty string, gone []string) render.View {
 	view := render.View{Text: empty}
 	view.SetList(whole, "messages")
 	var text strings.Builder
 	for _, row := range rows {
 		view.Names = append(view.Names, cli.Num(numberOf(row)))
-		text.WriteString(heading(row) + "\n")
+		text.WriteString(heading(row, gone) + "\n")
 		content := strings.TrimRight(strings.ReplaceAll(row.GetMessage().GetContent(), "\r\n", "\n"), "\n")
 		for line := range strings.SplitSeq(content, "\n") {
 			text.WriteString("  " + render.Safe(strings.ReplaceAll(line, "\t", "    ")) + "\n")
@@ -148,11 +164,14 @@ func messagesView(whole jsonform.Object, rows []*wirepb.ProjectRow, empty string
 	return view
 }
 
-func heading(row *wirepb.ProjectRow) string {
+func heading(row *wirepb.ProjectRow, gone []string) string {
 	m := row.GetMessage()
 	text := fmt.Sprintf("message %d from %s", m.GetSequence(), m.GetAuthor().GetId())
 	if m.GetAuthor().GetKind() == boardpb.AuthorKind_AUTHOR_KIND_PERSON {
 		text += " (a person)"
+	}
+	if slices.Contains(gone, m.GetAuthor().GetId()) {
+		text += " (gone)"
 	}
 	if m.GetParent() > 0 {
 		text += fmt.Sprintf(", in reply to %d", m.GetParent())

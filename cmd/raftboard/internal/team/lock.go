@@ -38,7 +38,8 @@ func (a *app) lockCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "lock PATH… [-- CMD…]", Short: "Lock files or directories, for a while or for one command",
 		Long: `lock takes all the paths or none. A directory covers what is below it, and the files need not exist.
-Paths count from the top of their Git work tree, so all checkouts agree. A lock stops only those
+Type paths from the working directory. The board stores them from the top of the Git work tree, so
+all checkouts agree. A lock stops only those
 who ask for one, or who run "raftboard locks --check". lock exits with 4 if a path is taken, and
 with 124 if --wait runs out.
 
@@ -66,11 +67,12 @@ raftboard unlock docs`,
 			if c.Flags().Changed("ttl") && (f.ttl <= 0 || f.ttl > longestTTL) {
 				return exitcode.Usagef("--ttl 1h", "--ttl %v is not between 1ms and %v", f.ttl, longestTTL)
 			}
-			paths, err := boardPaths(args, f.literal)
+			paths, err := a.boardPaths(args, f.literal)
 			if err = cmp.Or(err, cli.CheckWait(f.wait)); err != nil {
 				return err
 			}
 			if argv == nil {
+				a.noteMissingDashes(args, f.literal)
 				return a.lock(ctx, paths, f)
 			}
 			if argv[0], err = exec.LookPath(argv[0]); err != nil {
@@ -165,7 +167,7 @@ func (a *app) explainTaken(ctx context.Context, r *boardpb.Result) error {
 	case r.GetField() == boardpb.FieldDeadlock:
 		r.Message = "waiting would be a deadlock: " + r.Message
 		r.Hint = a.console.Hint("give your paths back with {unlock . --literal}, and take all of them in one call")
-	case first.GetHolder() == me && !first.GetWaiting():
+	case first.GetHolder() == me && !first.GetWaiting() && mayBeOwn(first):
 		r.Hint = a.console.Hint("it is locked under your name; if that was you, add {with-loop $loop} to renew it; otherwise wait with --wait 5m", first.GetLoop())
 	case r.GetOutcome() == boardpb.Outcome_OUTCOME_TIMEOUT:
 		r.Hint = a.console.Hint("wait again, or ask for it: {send $holder}", first.GetHolder())

@@ -48,7 +48,7 @@ raftboard locks
 raftboard locks --check src/api.go README.md`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
-			paths, err := boardPaths(args, f.literal)
+			paths, err := a.boardPaths(args, f.literal)
 			if err = cmp.Or(err, checkLimit(f.limit)); err != nil {
 				return err
 			}
@@ -96,9 +96,9 @@ func (a *app) locks(ctx context.Context, paths []string, f locksFlags) error {
 		return err
 	}
 	first := answer.Locks[0]
-	hint := a.console.Hint("wait until it is unlocked, or ask for it: {send $holder}; if you are $holder, set RAFTBOARD_AS=$holder", first.GetHolder())
-	if me, _ := a.remote.Me(ctx); me == first.GetHolder() {
-		hint = a.console.Hint("another loop of yours holds it; wait until it is unlocked, or act in that loop with RAFTBOARD_LOOP=$loop", first.GetLoop())
+	hint := a.console.Hint("wait until it is unlocked, or ask for it: {send $holder}", first.GetHolder())
+	if a.g.Loop == "" && mayBeOwn(first) {
+		hint += a.console.Hint("; if you are $holder, set RAFTBOARD_AS=$holder", first.GetHolder())
 	}
 	return &exitcode.Error{Status: exitcode.State, Msg: inTheWay(answer.Locks), Hint: hint}
 }

@@ -25,7 +25,7 @@ func literalFlag(c *cobra.Command, literal *bool) {
 }
 
 // boardPaths turns arguments into the paths that the board knows, each one once.
-func boardPaths(args []string, literal bool) ([]string, error) {
+func (a *app) boardPaths(args []string, literal bool) ([]string, error) {
 	paths, seen := make([]string, 0, len(args)), map[string]bool{}
 	for _, arg := range args {
 		if arg == "" {
@@ -36,6 +36,7 @@ func boardPaths(args []string, literal bool) ([]string, error) {
 				return nil, exitcode.Usagef("name the directory, which covers everything below it; --literal takes the * as it is",
 					"%q names no file, and paths have no wildcards", arg)
 			}
+			a.noteMistyped(arg)
 			arg = workpath.Resolve("", arg)
 		}
 		if arg = path.Clean(arg); !seen[arg] {
@@ -48,6 +49,12 @@ func boardPaths(args []string, literal bool) ([]string, error) {
 func exists(name string) bool {
 	_, err := os.Lstat(name)
 	return err == nil
+}
+
+// mayBeOwn tells whether a hint may suggest acting as a lock's holder. The agents of one worker share a name, and such a
+// hint would show them the way around each other's locks.
+func mayBeOwn(l *boardpb.PathLock) bool {
+	return l.GetItem() == "" && cli.Getenv("RAFTBOARD_KEY") == ""
 }
 
 // somePaths names the first few paths on one line.

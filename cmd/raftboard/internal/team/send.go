@@ -3,6 +3,7 @@ package team
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,14 +28,17 @@ func (a *app) sendCommand() *cobra.Command {
 needs no NAME. The TEXT - stands for standard input. Messages are part of the transcript, so they
 are not private.
 
-With --wait, send prints the answer, or exits with 4 if none comes in time. A later answer arrives
-in your inbox.`,
+With --wait, send prints the answer, or exits with 124 if none comes in time. A later answer arrives
+in your inbox. A question to human stays open until a reply has --person.`,
 		Example: `raftboard send bob 'The API is merged.' --as ada
 raftboard send --reply-to 1 'Thanks, rebasing now.' --as bob
 raftboard send human 'May I drop the old table?' --as bob`,
-		Args: cobra.RangeArgs(1, 2),
+		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
 			switch {
+			case len(args) > 2:
+				return exitcode.Usagef("put the text in quotes, and commas between names, as in bob,cat 'hello there'",
+					"send takes a NAME and one TEXT, and got %d arguments", len(args))
 			case wait < 0:
 				return exitcode.Usagef("--wait 5m", "--wait %v is negative", wait)
 			case c.Flags().Changed("reply-to") && letter.ReplyTo == 0:
@@ -43,7 +47,7 @@ raftboard send human 'May I drop the old table?' --as bob`,
 				return exitcode.Usagef(a.console.Hint("{send NAME}"), "send needs a NAME and a TEXT, or --reply-to and a TEXT")
 			case len(args) == 2:
 				for name := range strings.SplitSeq(args[0], ",") {
-					letter.To = append(letter.To, strings.TrimPrefix(strings.TrimSpace(name), "@"))
+					letter.To = append(letter.To, strings.ToLower(strings.TrimPrefix(strings.TrimSpace(name), "@")))
 				}
 			}
 			if letter.Text, err = cli.ReadText(args[len(args)-1:], "", a.console.In.Text); err != nil {
@@ -52,7 +56,7 @@ raftboard send human 'May I drop the old table?' --as bob`,
 			return a.send(ctx, letter, wait)
 		}})
 	c.Flags().Uint64Var(&letter.ReplyTo, "reply-to", 0, "answer the message with this number, whose author gets the reply")
-	c.Flags().BoolVar(&letter.Person, "person", false, "say that a person wrote the message")
+	c.Flags().BoolVar(&letter.Person, "person", false, "say that a person wrote the message, which closes the question that it answers")
 	c.Flags().DurationVar(&wait, "wait", 0, "wait this long for an answer, and print it (default: do not wait)")
 	c.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -63,28 +67,33 @@ raftboard send human 'May I drop the old table?' --as bob`,
 	return c
 }
 
-func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration) error {
+func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration) (err error) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
 	}
-	send := b.Send
+	send, loopID := b.Send, a.g.Loop
 	if a.g.Loop != "" {
 		send = b.AttachLoop(a.g.Loop).Send
 	} else if wait > 0 { // only a live loop shows others that somebody is there and waits for the answer
-		loop, err := b.OpenLoop(ctx, client.LoopOptions{Label: "send"})
-		if err != nil {
+		var loop *client.Loop
+		if loop, err = b.OpenLoop(ctx, client.LoopOptions{Label: "send"}); err != nil {
 			return cli.Refused(err)
 		}
-		defer (&cli.Taker{Remote: a.remote, Loop: loop, TTL: loop.TTL()}).Close(ctx)
-		send = loop.Send
+		defer func() {
+			if exitcode.From(err) != exitcode.Unavailable || ctx.Err() != nil { // without a node the loop runs out, and it holds nothing
+				(&cli.Taker{Remote: a.remote, Loop: loop, TTL: loop.TTL()}).Close(ctx)
+			}
+		}()
+		send, loopID = loop.Send, loop.ID()
 	}
+	remark := a.prepareRemarks(ctx, b, letter, loopID)
 	r, err := cli.Settled(send(ctx, letter))
 	if err != nil {
 		return err
 	}
 	a.console.WarnUncounted(r)
-	a.warnOfAbsent(ctx, b, letter.To)
+	remark()
 	sent, number := jsonform.Sent(r), r.GetVersion()
 	if wait == 0 {
 		return a.console.Out.Print(render.View{Object: render.From(sent), Names: []string{cli.Num(number)},
@@ -93,14 +102,18 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 
 	a.console.Warn("sent message %d; waiting up to %v for an answer", number, wait)
 	answers, _, err := b.Inbox(ctx, client.InboxOptions{AnswersTo: number, Wait: wait, Limit: inboxPage})
+	sent.Add("messages", jsonform.Each(answers.GetRows(), jsonform.Letter))
+	view := messagesView(sent, answers.GetRows(), "", nil)
 	if err != nil {
 		a.console.WarnOfLoss("message %d was sent, so do not repeat it; its answer will be in your inbox", number)
-		return cli.Refused(err)
+		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is { // its own hint would call a repeat safe
+			err = &exitcode.Error{Status: exitcode.From(refused), Msg: "the wait for the answer failed: " + refused.Error(),
+				Hint: a.console.Hint("to go on waiting: {inbox --wait 5m}")}
+		}
+		return cmp.Or(a.console.Out.Print(view), err)
 	}
-	sent.Add("messages", jsonform.Each(answers.GetRows(), jsonform.Letter))
-	view := messagesView(sent, answers.GetRows(), "")
 	if len(answers.GetRows()) == 0 {
-		return cmp.Or(a.console.Out.Print(view), error(&exitcode.Error{Status: exitcode.State,
+		return cmp.Or(a.console.Out.Print(view), error(&exitcode.Error{Status: exitcode.Timeout,
 			Msg:  fmt.Sprintf("nobody answered message %d within %v", number, wait),
 			Hint: a.console.Hint("a later answer arrives in your inbox: {inbox --wait 5m}")}))
 	}
@@ -124,22 +137,4 @@ func (a *app) markAnswers(ctx context.Context, b *client.Board, answers []*wirep
 		_, err = cli.Settled(b.MarkRead(ctx, through, 0))
 	}
 	return err
-}
-
-// warnOfAbsent catches a mistyped name, which the board accepts. It is only a remark, so it ignores a failed read.
-func (a *app) warnOfAbsent(ctx context.Context, b *client.Board, names []string) {
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == client.Human })
-	if len(names) == 0 || a.g.Quiet {
-		return
-	}
-	answer, _, err := b.Who(ctx, mostNames, client.ReadOptions{})
-	if err != nil {
-		return
-	}
-	for _, name := range names {
-		i := slices.IndexFunc(answer.GetRows(), func(row *wirepb.WhoRow) bool { return row.GetName() == name })
-		if i >= 0 && answer.Rows[i].GetStatus() == "gone" || i < 0 && answer.GetTotal() <= mostNames {
-			a.console.Suggest("note: nobody called $name is here now, so the message waits in that inbox; {who} lists the names", name)
-		}
-	}
 }

@@ -28,7 +28,7 @@ are held under your name. It exits with 4 if it ended nothing and somebody else 
 raftboard unlock src`,
 		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
-			paths, err := boardPaths(args, literal)
+			paths, err := a.boardPaths(args, literal)
 			if err != nil {
 				return err
 			}
@@ -80,7 +80,7 @@ func (a *app) unlock(ctx context.Context, paths []string, force bool) error {
 func (a *app) notYours(ctx context.Context, locks []*boardpb.PathLock) error {
 	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_HELD, Field: "unlock", Holder: locks[0].GetHolder(), Locks: locks, Message: inTheWay(locks)}
 	r.Hint = a.console.Hint("ask for it: {send $holder}; an orchestrator or an operator can end it: {unlock-force PATH}", r.Holder)
-	if me, _ := a.remote.Me(ctx); me == r.Holder {
+	if me, _ := a.remote.Me(ctx); me == r.Holder && mayBeOwn(locks[0]) {
 		r.Hint = a.console.Hint("another loop of yours holds it; to end it, add {with-loop $loop}", locks[0].GetLoop())
 	}
 	return &exitcode.Refused{Result: r}

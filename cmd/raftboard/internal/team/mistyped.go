@@ -1,0 +1,46 @@
+package team
+
+import (
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/workpath"
+)
+
+// A path need not exist, so a mistake cannot be refused. It gets a note if it names nothing, while another reading of it does.
+
+func (a *app) noteMistyped(arg string) {
+	if exists(arg) {
+		return
+	}
+	if strings.Contains(arg, ",") && slices.ContainsFunc(strings.Split(arg, ","), exists) {
+		a.console.Warn("note: %s counts as one path; put spaces between paths, not commas", render.Safe(arg))
+		return
+	}
+	top, found := workpath.Top()
+	if !found || !filepath.IsLocal(arg) {
+		return
+	}
+	if dir := filepath.Dir(arg); exists(filepath.Join(top, arg)) || !exists(dir) && exists(filepath.Join(top, dir)) {
+		a.console.Warn("note: %s means %s here, which does not exist; type paths from the working directory, not from the top of the work tree",
+			render.Safe(arg), render.Safe(workpath.Resolve("", arg)))
+	}
+}
+
+func (a *app) noteMissingDashes(args []string, literal bool) {
+	if literal {
+		return
+	}
+	for _, arg := range args[1:] {
+		if exists(arg) {
+			continue
+		}
+		if _, err := exec.LookPath(arg); err == nil {
+			a.console.Warn("note: %s counts as a path; to run it as a command, put -- before it", render.Safe(arg))
+		}
+		return // a command would begin with the first word that names no file
+	}
+}

@@ -1,0 +1,71 @@
+package team
+
+import (
+	"context"
+	"slices"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+// This file finds out what a writer should know about the recipients. These are only remarks, so a failed read is ignored.
+
+// absent returns those of the names that have left, or that the board does not know.
+func absent(ctx context.Context, b *client.Board, names []string) []string {
+	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return name == client.Human })
+	if len(names) == 0 {
+		return nil
+	}
+	answer, _, err := b.Who(ctx, mostNames, client.ReadOptions{})
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		i := slices.IndexFunc(answer.GetRows(), func(row *wirepb.WhoRow) bool { return row.GetName() == name })
+		return i >= 0 && answer.Rows[i].GetStatus() != "gone" || i < 0 && answer.GetTotal() > mostNames
+	})
+}
+
+// prepareRemarks returns a function to call once a letter has been sent from a loop. It reads the board now, because a reply
+// may close its question, and an asker may leave as soon as it has the answer.
+func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client.Letter, loop string) func() {
+	if a.g.Quiet {
+		return func() {}
+	}
+	question, recipients, reaches := openQuestion(ctx, b, letter.ReplyTo), slices.Clone(letter.To), false
+	if question != nil {
+		me, _ := a.remote.Me(ctx)
+		reaches = letter.Person || state.Reaches(&boardpb.Message{Kind: boardpb.MessageKind_MESSAGE_KIND_CHAT, Loop: loop,
+			Author: &boardpb.Author{Id: me, Kind: boardpb.AuthorKind_AUTHOR_KIND_AGENT}}, question)
+	}
+	if reaches {
+		recipients = append(recipients, question.GetAuthor().GetId())
+	}
+	missing := absent(ctx, b, recipients)
+	return func() {
+		for _, name := range missing { // the board accepts a mistyped name
+			a.console.Suggest("note: nobody called $name is here now, so the message waits in that inbox; {who} lists the names", name)
+		}
+		if question == nil || openQuestion(ctx, b, letter.ReplyTo) == nil {
+			return
+		}
+		if !reaches {
+			a.console.Warn("note: the question was asked under your own name, so the asker does not get this reply")
+		}
+		a.console.Suggest("note: question $number stays open until a person answers; if you are one, add --person: {reply $number --person}", letter.ReplyTo)
+	}
+}
+
+// openQuestion returns the message with this number if it still waits for a person.
+func openQuestion(ctx context.Context, b *client.Board, number uint64) *boardpb.Message {
+	if number == 0 {
+		return nil
+	}
+	open, _, _ := b.Inbox(ctx, client.InboxOptions{Questions: true, After: new(number - 1), Limit: 1})
+	if rows := open.GetRows(); len(rows) > 0 && numberOf(rows[0]) == number {
+		return rows[0].GetMessage()
+	}
+	return nil
+}
