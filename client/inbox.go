@@ -38,7 +38,7 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 	}
 	res, err := w.Say(ctx, post)
 	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" { // the board speaks of desks
-		refused.Result.Message = fmt.Sprintf("there is no message %d that can be answered", letter.ReplyTo)
+		refused.Result.Message = fmt.Sprintf("msg:%d is no message that can be answered", letter.ReplyTo)
 		refused.Result.Hint = "give the number of a message in your inbox, or of an open question"
 	}
 	return res, err
