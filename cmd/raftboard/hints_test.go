@@ -25,6 +25,9 @@ import (
 
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
 
+// foreignFlags are those of Claude Code, Codex and Git that texts name.
+var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|git diff [^|]*`)
+
 // flagNames are those of every command, with dashes.
 func flagNames(root *cobra.Command) map[string]bool {
 	names := map[string]bool{"--help": true, "--version": true}
@@ -61,7 +64,7 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 				if !is || text.Kind != token.STRING {
 					return true
 				}
-				for _, flag := range flagWord.FindAllString(text.Value, -1) {
+				for _, flag := range flagWord.FindAllString(foreignFlags.ReplaceAllString(text.Value, ""), -1) {
 					seen++
 					if !known[flag] {
 						t.Errorf("%s: %s names %s, which no command has", file, text.Value, flag)
