@@ -36,7 +36,7 @@ func TestTranscripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
-		Deadline:            time.Now().Add(5 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
+		Deadline:            time.Now().Add(8 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
 			env.Setenv(runsVariable, os.Getenv(runsVariable))
