@@ -47,9 +47,6 @@ func Refusal(call Call, r *boardpb.Result) string {
 		message, foreign = r.GetKey()+" was not changed", r.GetMessage()
 	}
 	text := strings.TrimSuffix(Outcome(r)+": "+fence.Line(message), ": ") + "."
-	if r.GetOutcome() == boardpb.Outcome_OUTCOME_TIMEOUT && r.GetField() == boardpb.FieldFinished { // no time ran out
-		text = strings.TrimPrefix(text, Outcome(r)+": ")
-	}
 	var details string
 	if foreign != "" {
 		details = Fence(foreign) + "\n"

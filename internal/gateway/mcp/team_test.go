@@ -27,7 +27,7 @@ func TestALeadOverHTTPSteersAWorkerOnABridge(t *testing.T) {
 		waits.Go(func() { lead.call("bb_claims", args{"pattern": "claims/*", "wait": 45}, `.*2 cancelled`) })
 		waits.Go(func() {
 			worker.call("bb_claim", args{"next": "claims/*", "wait": 45},
-				`news ended the wait[^\n]*\nNews: You no longer hold claims/a \(cancelled\)[^\n]*You lost 1 lock[^\n]*$`)
+				`timeout: news ended the wait[^\n]*\nNews: You no longer hold claims/a \(cancelled\)[^\n]*You lost 1 lock[^\n]*$`)
 		})
 		time.Sleep(time.Second)
 		c.Kill(c.Leader())

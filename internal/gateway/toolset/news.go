@@ -33,8 +33,9 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	if seen.Outcome == "cancelled" && lease.Interrupt(callCtx) != nil {
 		seen = &client.Observation{Outcome: "timeout", Text: "timeout: nothing else has come. To go on waiting, call " + name + " again"}
 	}
-	if rest, is := strings.CutPrefix(seen.Text, "timeout: "); is && newsCame(callCtx) { // a model would think that its time ran out
-		seen.Text = "news ended the wait: " + rest
+	// A model would think that its time ran out. The outcome stays the first word, because programs read it there.
+	if rest, is := strings.CutPrefix(seen.Text, "timeout: "); is && newsCame(callCtx) {
+		seen.Text = "timeout: news ended the wait early; " + rest
 	}
 	if line := a.News(ctx); line != "" {
 		seen.Text += "\n" + line
@@ -131,7 +132,7 @@ func (a *Agent) stillLost(ctx context.Context, ended []*boardpb.Ended) (losses [
 	return losses
 }
 
-// interruptOnNews returns a context with the signal of lease.WithInterrupt. A node holds the read, so an idle agent costs nothing.
+// interruptOnNews returns a context with the signal of lease.WithInterrupt. A node holds the read, so an idle agent need not poll.
 func (a *Agent) interruptOnNews(ctx context.Context) (_ context.Context, stop func()) {
 	signal := make(chan struct{})
 	listening, cancel := context.WithCancel(client.WithIdempotencyKey(ctx, ""))
