@@ -52,7 +52,7 @@ type InboxOptions struct {
 	Wait      time.Duration // how long to wait if there is none
 	AnswersTo uint64        // instead: what others have answered to this message
 	Questions bool          // instead: the messages to Human that no person has answered
-	Loop      string        // leave out what this loop sent, for sessions that share a name
+	Loop      string        // leave out what this loop sent, and the replies to the name's other live loops
 }
 
 // Inbox reads the messages that mention the caller or answer its messages, the oldest first. They repeat until you

@@ -15,7 +15,7 @@ const (
 	inboxReader = "@inbox"
 	newsReader  = "@news"
 
-	questionOrder = "?" // messages to a person that nobody has answered
+	questionOrder = "?" // messages to "human" that no person has answered
 )
 
 func inboxOrder(name string) string { return "@" + name + "\x00" }
@@ -105,7 +105,7 @@ func (b *Board) InboxNewestFirst(name string, each func(*boardpb.Posted) bool) {
 	b.back(inboxOrder(name), 0, each)
 }
 
-// Questions is Inbox for the messages to a person that nobody has answered or taken back.
+// Questions is Inbox for the messages to "human" that no person has answered, and nobody has taken back.
 func (b *Board) Questions(after uint64, each func(*boardpb.Posted) bool) {
 	b.forward(questionOrder, after, func(p *boardpb.Posted) bool { return b.SupersededBy(p.Message.Sequence) > 0 || each(p) })
 }

@@ -33,8 +33,8 @@ type InboxQuery struct {
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`                          // 20, at most 200; a page also ends at 256 KiB of text
 	WaitMs        int64                  `protobuf:"varint,4,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`          // how long the node may wait for a first message: 0 to 600,000. It may answer earlier
 	AnswersTo     uint64                 `protobuf:"varint,5,opt,name=answers_to,json=answersTo,proto3" json:"answers_to,omitempty"` // instead: what others have answered to this message
-	Questions     bool                   `protobuf:"varint,6,opt,name=questions,proto3" json:"questions,omitempty"`                  // instead: the messages to "human" that nobody has answered
-	Loop          string                 `protobuf:"bytes,7,opt,name=loop,proto3" json:"loop,omitempty"`                             // leave out what this loop sent, for sessions that share a name
+	Questions     bool                   `protobuf:"varint,6,opt,name=questions,proto3" json:"questions,omitempty"`                  // instead: the messages to "human" that no person has answered
+	Loop          string                 `protobuf:"bytes,7,opt,name=loop,proto3" json:"loop,omitempty"`                             // leave out what this loop sent, and the replies to the name's other live loops
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -736,7 +736,7 @@ type WhoRow struct {
 	Locks          uint64                 `protobuf:"varint,6,opt,name=locks,proto3" json:"locks,omitempty"`
 	WaitsFor       []string               `protobuf:"bytes,7,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                  // the first 10 keys and patterns that its claims wait for
 	WaitsForPaths  []string               `protobuf:"bytes,8,rep,name=waits_for_paths,json=waitsForPaths,proto3" json:"waits_for_paths,omitempty"` // stored by another: show them fenced
-	Question       uint64                 `protobuf:"varint,9,opt,name=question,proto3" json:"question,omitempty"`                                 // its oldest message to "human" that nobody has answered
+	Question       uint64                 `protobuf:"varint,9,opt,name=question,proto3" json:"question,omitempty"`                                 // its oldest message to "human" that no person has answered
 	Unread         uint32                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"`                                    // counted up to 1,000
 	Sessions       uint64                 `protobuf:"varint,11,opt,name=sessions,proto3" json:"sessions,omitempty"`                                // its active loops
 	LastSeenWallMs int64                  `protobuf:"varint,12,opt,name=last_seen_wall_ms,json=lastSeenWallMs,proto3" json:"last_seen_wall_ms,omitempty"`
