@@ -91,13 +91,17 @@ func TestRequestsOfClientsArriveAndTheirAnswersAreLost(t *testing.T) {
 		do(t, c.Link(i, nemesis.Clients, nemesis.Shape{}))
 	}
 	set(t, other, "reg/after", "1")
-	posts := 0
-	for _, a := range log.History().Applied {
-		if a.Command.GetSet().GetKey() == "reg/unanswered" && a.Node == "n1" {
-			posts++
+	applied := func(key string) (times int) {
+		for _, a := range log.History().Applied {
+			if a.Command.GetSet().GetKey() == key && a.Node == "n1" {
+				times++
+			}
 		}
+		return times
 	}
-	if posts != 1 {
+	// n1 may be a follower, and the history follows its trace with a delay.
+	eventually(t, "the later write in the trace of n1", 20*time.Second, func() bool { return applied("reg/after") > 0 })
+	if posts := applied("reg/unanswered"); posts != 1 {
 		t.Errorf("a request whose answer was lost was applied %d times", posts)
 	}
 }

@@ -111,9 +111,8 @@ func TestPowerIsCutAndDisksFailAndTheClusterComesBack(t *testing.T) {
 	do(t, c.Start(node))
 	ready(t, c)
 
-	if len(log.History().Install) == 0 {
-		t.Error("no life began with a snapshot")
-	}
+	// The history follows the traces of running nodes with a delay.
+	eventually(t, "a snapshot installed", 20*time.Second, func() bool { return len(log.History().Install) > 0 })
 	if _, err := c.Corrupt(follower(t, c), nemesis.FlipLog, nil); err == nil || !strings.Contains(err.Error(), "runs") {
 		t.Errorf("the disk of a running node was damaged: %v", err)
 	}
