@@ -287,8 +287,19 @@ func (l *Loop) giveBackAll(unawaited []grant, inUse func(grant) bool) {
 }
 
 // giveBack releases a grant that nobody awaits; if even that gets no answer, the lease is
-// let go and runs out.
+// let go and runs out. A lease that another call of the loop was given too stays.
 func (l *Loop) giveBack(key string, generation uint64) {
+	_, lock := boardpb.LockPath(key)
+	if !lock { // the board counts the grants of a lock, and a refund takes back only one
+		leave, err := l.gate.enter(l.c.ctx, givingBack, key)
+		if err != nil {
+			return // the client has closed, so nothing renews the lease
+		}
+		defer leave()
+		if l.Held(key, generation) != nil {
+			return
+		}
+	}
 	release := func(refund bool) (answer, error) {
 		op := &boardpb.Release{Key: key, Generation: generation, Refund: refund}
 		return l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
@@ -298,7 +309,7 @@ func (l *Loop) giveBack(key string, generation uint64) {
 		_, err = release(false)
 	}
 	// A lock that the loop had taken before outlives the refund, even if its work has ended since.
-	if _, lock := boardpb.LockPath(key); err != nil || lock && l.Held(key, generation) == nil {
+	if err != nil || lock && l.Held(key, generation) == nil {
 		l.addLetGo(&boardpb.LeaseRef{Key: key, Generation: generation})
 	}
 }

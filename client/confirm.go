@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -83,6 +84,13 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	}
 
 	again := confirmation(cmd, offered[0].key)
+	leave, err := l.gate.enter(ctx, claiming, claimedKeys(again)...)
+	if err != nil {
+		l.giveBackLater(offered, inUse)
+		return answer{}, err
+	}
+	leave = sync.OnceFunc(leave)
+	defer leave()
 	ans, err := l.await(ctx, again, true, inUse)
 	refused := ans.result.GetCode() != boardpb.Code_CODE_UNSPECIFIED
 	if refused || errors.Is(err, ErrNotDone) { // as when ctx has ended; after other errors await gives back
@@ -93,6 +101,7 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	}
 	kept := granted(again, ans.result)
 	if !slices.EqualFunc(kept, offered, grant.same) {
+		leave() // refuse waits for the releases
 		return refuse(kept)
 	}
 	// To the caller, this is the grant and no renewal.

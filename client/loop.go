@@ -25,6 +25,7 @@ type Loop struct {
 
 	tidying  sync.Map   // the channels that Flush waits for
 	granting sync.Mutex // two answers may carry the same grant, and must get the same Lease
+	gate     claimGate
 
 	mu     sync.Mutex
 	leases map[*Lease]bool
@@ -145,6 +146,11 @@ func (l *Loop) submit(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 		}
 		return ans, err
 	}
+	leave, err := l.gate.enter(ctx, claiming, claimedKeys(cmd)...)
+	if err != nil {
+		return answer{}, err
+	}
+	defer leave()
 	if key := stringFrom(ctx, identityKey); l.attached || key != "" {
 		ans, err := l.b.submitKeyed(ctx, cmd)
 		switch {

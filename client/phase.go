@@ -127,6 +127,11 @@ func (w writes) ReopenPhase(ctx context.Context, phase string) (*boardpb.Result,
 // LockPhase takes the lock of a phase for this loop; duration 0 is 30 minutes. Keepalives of
 // the loop renew it. Held by another, or not ready, is an outcome.
 func (l *Loop) LockPhase(ctx context.Context, phase string, duration time.Duration) (*boardpb.Result, error) {
+	leave, err := l.gate.enter(ctx, claiming, "phase:"+phase)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	op := &boardpb.PhaseLock{Phase: phase, DurationMs: millis(duration)}
 	res, err := l.send(ctx, &boardpb.Command{Op: &boardpb.Command_PhaseLock{PhaseLock: op}})
 	if err == nil && res.Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -143,6 +148,11 @@ func (l *Loop) unlockUnawaited(op *boardpb.PhaseLock, res *boardpb.Result) {
 	if op == nil || res.Outcome != boardpb.Outcome_OUTCOME_OK || res.Renewed {
 		return
 	}
+	leave, err := l.gate.enter(l.c.ctx, givingBack, "phase:"+op.Phase)
+	if err != nil {
+		return // the client has closed, so nothing renews the lock
+	}
+	defer leave()
 	l.mu.Lock()
 	awaited := l.locks[op.Phase] == res.Generation
 	l.mu.Unlock()
