@@ -2,6 +2,7 @@ package jsonform
 
 import (
 	"slices"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -60,6 +61,11 @@ func RolesOf(c interface{ GetRoles() []boardpb.Role }) (words []string) {
 // Token is a new credential. The token is empty for a certificate.
 func Token(id, principal, token string) Object {
 	return Obj("id", id, "principal", principal, "token", token)
+}
+
+// Invitation is a new join string (of kind "node") or login string (of kind "login"). A ttl of 0 means no expiry.
+func Invitation(id, text, kind, principal string, endpoints []string, ttl time.Duration) Object {
+	return Obj("id", id, "string", text, "kind", kind, "principal", principal, "endpoints", endpoints, "ttl_ms", ttl.Milliseconds())
 }
 
 // Revoked is the answer to revoking a credential.
