@@ -17,7 +17,7 @@ import (
 // ErrForbidden, ErrExists and ErrBadRequest are its refusals.
 func (c *Client) CreateCredential(ctx context.Context, cred *boardpb.Credential, ttl time.Duration) (id, token string, err error) {
 	made := &boardpb.Credential{Id: strings.ToLower(rand.Text()[:8]), Principal: cred.Principal, Roles: cred.Roles,
-		Boards: cred.Boards, Keys: cred.Keys, Certificate: cred.Certificate}
+		Boards: cred.Boards, Keys: cred.Keys, Certificate: cred.Certificate, AdmitsNodes: cred.AdmitsNodes}
 	if cred.Certificate == "" {
 		secret := rand.Text() + rand.Text() // 260 bits
 		sum := sha256.Sum256([]byte(secret))

@@ -16,7 +16,8 @@ var (
 	credentialPutOp = newOp(operation[*boardpb.CredentialPut]{role: operators, check: checkCredential, manage: CredentialPut,
 		usesLevel2: func(o *boardpb.CredentialPut) bool {
 			return slices.Contains(o.GetCredential().GetRoles(), boardpb.Role_ROLE_BACKUP)
-		}})
+		},
+		usesLevel3: func(o *boardpb.CredentialPut) bool { return o.GetCredential().GetAdmitsNodes() }})
 	credentialRevokeOp = newOp(operation[*boardpb.CredentialRevoke]{role: operators, manage: CredentialRevoke})
 )
 
@@ -35,7 +36,7 @@ func CredentialPut(s *state.State, c *boardpb.Command, o *boardpb.CredentialPut)
 	}
 	next := &boardpb.Credential{Id: o.Credential.Id, SecretSum: o.Credential.SecretSum, Certificate: o.Credential.Certificate,
 		Principal: o.Credential.Principal, Roles: o.Credential.Roles, Boards: o.Credential.Boards, Keys: o.Credential.Keys,
-		Author: c.Actor.Principal, TMs: s.T(), WallMs: s.Wall()}
+		AdmitsNodes: o.Credential.AdmitsNodes, Author: c.Actor.Principal, TMs: s.T(), WallMs: s.Wall()}
 	if o.TtlMs > 0 {
 		next.ExpiresTMs = s.T() + o.TtlMs
 	}
@@ -258,7 +259,11 @@ func checkCredential(o *boardpb.CredentialPut) *boardpb.Result {
 		return bad("credential", "either the SHA-256 of a secret, or a name in a certificate")
 	case c.Certificate == "" && len(c.SecretSum) != 32:
 		return bad("secret_sum", "%d bytes; a SHA-256 has 32", len(c.SecretSum))
-	case len(c.Roles) == 0 || len(c.Roles) > maxRoles:
+	case c.AdmitsNodes && (len(c.Roles)+len(c.Boards)+len(c.Keys) > 0 || c.Certificate != ""):
+		return bad("admits_nodes", "a join string has a secret, and no roles, boards or keys")
+	case c.AdmitsNodes && o.TtlMs <= 0:
+		return bad("ttl_ms", "%d ms; a join string must expire", o.TtlMs)
+	case len(c.Roles) == 0 && !c.AdmitsNodes || len(c.Roles) > maxRoles:
 		return bad("roles", "%d roles; at least one, each once", len(c.Roles))
 	case len(c.Boards) > maxScope || len(c.Keys) > maxScope:
 		return bad("boards", "%d boards and %d patterns; at most %d each", len(c.Boards), len(c.Keys), maxScope)

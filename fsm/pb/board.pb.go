@@ -1337,6 +1337,7 @@ type Credential struct {
 	RevokedBy     string                 `protobuf:"bytes,12,opt,name=revoked_by,json=revokedBy,proto3" json:"revoked_by,omitempty"` // "": it holds
 	RevokedTMs    int64                  `protobuf:"varint,13,opt,name=revoked_t_ms,json=revokedTMs,proto3" json:"revoked_t_ms,omitempty"`
 	RevokedWallMs int64                  `protobuf:"varint,14,opt,name=revoked_wall_ms,json=revokedWallMs,proto3" json:"revoked_wall_ms,omitempty"`
+	AdmitsNodes   bool                   `protobuf:"varint,15,opt,name=admits_nodes,json=admitsNodes,proto3" json:"admits_nodes,omitempty"` // the secret of a join string: it has no roles, and opens nothing but Enrollment.Admit (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1467,6 +1468,13 @@ func (x *Credential) GetRevokedWallMs() int64 {
 		return x.RevokedWallMs
 	}
 	return 0
+}
+
+func (x *Credential) GetAdmitsNodes() bool {
+	if x != nil {
+		return x.AdmitsNodes
+	}
+	return false
 }
 
 // Stamp is the time of a batch, put in by the leader in one place.
@@ -14402,7 +14410,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"acting_for\x18\x03 \x01(\tR\tactingFor\x12\x1e\n" +
 	"\n" +
 	"credential\x18\x04 \x01(\tR\n" +
-	"credential\"\xa6\x03\n" +
+	"credential\"\xc9\x03\n" +
 	"\n" +
 	"Credential\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
@@ -14423,7 +14431,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"revoked_by\x18\f \x01(\tR\trevokedBy\x12 \n" +
 	"\frevoked_t_ms\x18\r \x01(\x03R\n" +
 	"revokedTMs\x12&\n" +
-	"\x0frevoked_wall_ms\x18\x0e \x01(\x03R\rrevokedWallMs\"G\n" +
+	"\x0frevoked_wall_ms\x18\x0e \x01(\x03R\rrevokedWallMs\x12!\n" +
+	"\fadmits_nodes\x18\x0f \x01(\bR\vadmitsNodes\"G\n" +
 	"\x05Stamp\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12\x12\n" +

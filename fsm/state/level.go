@@ -75,6 +75,7 @@ var firstLevel3Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"SnapshotRecord": 72,
 	"ClusterRecord":  12,
 	"Node":           9,
+	"Credential":     15,
 	"Claim":          7,
 	"ClaimNext":      6,
 	"Lease":          36,

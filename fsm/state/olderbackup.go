@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -25,7 +26,10 @@ func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster := cloneCluster(without(backup.level3, v.cluster))
+	cluster := cloneCluster(v.cluster)
+	// Without its flag, the credential of a join string would be a token that no older cluster accepts.
+	cluster.Credentials = slices.DeleteFunc(slices.Clone(cluster.Credentials), (*boardpb.Credential).GetAdmitsNodes)
+	cluster = without(backup.level3, cluster)
 	cluster.Level = level
 	var e encoder
 	backup.sum = backup.sum.minus(e.cluster(v.cluster)).plus(e.cluster(cluster))

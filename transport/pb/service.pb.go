@@ -10023,42 +10023,44 @@ func (x *MemoryBudget) GetSafeBytes() uint64 {
 }
 
 type NodeState struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name             string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	RaftAddr         string                 `protobuf:"bytes,3,opt,name=raft_addr,json=raftAddr,proto3" json:"raft_addr,omitempty"`
-	GrpcAddr         string                 `protobuf:"bytes,4,opt,name=grpc_addr,json=grpcAddr,proto3" json:"grpc_addr,omitempty"`
-	Role             string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`         // leader, follower, candidate, shutdown, unreachable
-	Suffrage         string                 `protobuf:"bytes,6,opt,name=suffrage,proto3" json:"suffrage,omitempty"` // voter, nonvoter
-	Version          string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
-	Term             uint64                 `protobuf:"varint,8,opt,name=term,proto3" json:"term,omitempty"`
-	Applied          uint64                 `protobuf:"varint,9,opt,name=applied,proto3" json:"applied,omitempty"`
-	Commit           uint64                 `protobuf:"varint,10,opt,name=commit,proto3" json:"commit,omitempty"`
-	LastLog          uint64                 `protobuf:"varint,11,opt,name=last_log,json=lastLog,proto3" json:"last_log,omitempty"`
-	LastContactMs    int64                  `protobuf:"varint,12,opt,name=last_contact_ms,json=lastContactMs,proto3" json:"last_contact_ms,omitempty"` // -1: none
-	SnapshotIndex    uint64                 `protobuf:"varint,13,opt,name=snapshot_index,json=snapshotIndex,proto3" json:"snapshot_index,omitempty"`
-	LogBytes         uint64                 `protobuf:"varint,14,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
-	DiskFreeBytes    uint64                 `protobuf:"varint,15,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
-	Ready            bool                   `protobuf:"varint,16,opt,name=ready,proto3" json:"ready,omitempty"`
-	Note             string                 `protobuf:"bytes,17,opt,name=note,proto3" json:"note,omitempty"`
-	UptimeMs         int64                  `protobuf:"varint,18,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
-	FirstLog         uint64                 `protobuf:"varint,19,opt,name=first_log,json=firstLog,proto3" json:"first_log,omitempty"`
-	LeaderChanges    uint64                 `protobuf:"varint,20,opt,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
-	StateBytes       uint64                 `protobuf:"varint,21,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
-	Digest           []byte                 `protobuf:"bytes,22,opt,name=digest,proto3" json:"digest,omitempty"`
-	DigestIndex      uint64                 `protobuf:"varint,23,opt,name=digest_index,json=digestIndex,proto3" json:"digest_index,omitempty"`
-	Watchers         uint64                 `protobuf:"varint,24,opt,name=watchers,proto3" json:"watchers,omitempty"`
-	Sessions         uint64                 `protobuf:"varint,25,opt,name=sessions,proto3" json:"sessions,omitempty"`
-	AdmissionRefused uint64                 `protobuf:"varint,26,opt,name=admission_refused,json=admissionRefused,proto3" json:"admission_refused,omitempty"`
-	OldestLogMs      int64                  `protobuf:"varint,27,opt,name=oldest_log_ms,json=oldestLogMs,proto3" json:"oldest_log_ms,omitempty"`          // age of the oldest log entry; -1: not known
-	LastRestoreMs    int64                  `protobuf:"varint,28,opt,name=last_restore_ms,json=lastRestoreMs,proto3" json:"last_restore_ms,omitempty"`    // how long the newest restore of a snapshot took; -1: none
-	SlowestStoreMs   int64                  `protobuf:"varint,29,opt,name=slowest_store_ms,json=slowestStoreMs,proto3" json:"slowest_store_ms,omitempty"` // the longest call of the log store since the start
-	SnapshotsSent    uint64                 `protobuf:"varint,30,opt,name=snapshots_sent,json=snapshotsSent,proto3" json:"snapshots_sent,omitempty"`      // begun, since the start; rises on while a follower does not catch up
-	WallMs           int64                  `protobuf:"varint,40,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                           // its wall clock when it answered; 0: not known
-	ClockAheadMs     int64                  `protobuf:"varint,41,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`       // how far that is provably ahead of the node that gathered the status; below 0: behind
-	MemoryBytes      uint64                 `protobuf:"varint,31,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`            // what its process may use; 0: not known
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name               string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	RaftAddr           string                 `protobuf:"bytes,3,opt,name=raft_addr,json=raftAddr,proto3" json:"raft_addr,omitempty"`
+	GrpcAddr           string                 `protobuf:"bytes,4,opt,name=grpc_addr,json=grpcAddr,proto3" json:"grpc_addr,omitempty"`
+	Role               string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`         // leader, follower, candidate, shutdown, unreachable
+	Suffrage           string                 `protobuf:"bytes,6,opt,name=suffrage,proto3" json:"suffrage,omitempty"` // voter, nonvoter
+	Version            string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
+	Term               uint64                 `protobuf:"varint,8,opt,name=term,proto3" json:"term,omitempty"`
+	Applied            uint64                 `protobuf:"varint,9,opt,name=applied,proto3" json:"applied,omitempty"`
+	Commit             uint64                 `protobuf:"varint,10,opt,name=commit,proto3" json:"commit,omitempty"`
+	LastLog            uint64                 `protobuf:"varint,11,opt,name=last_log,json=lastLog,proto3" json:"last_log,omitempty"`
+	LastContactMs      int64                  `protobuf:"varint,12,opt,name=last_contact_ms,json=lastContactMs,proto3" json:"last_contact_ms,omitempty"` // -1: none
+	SnapshotIndex      uint64                 `protobuf:"varint,13,opt,name=snapshot_index,json=snapshotIndex,proto3" json:"snapshot_index,omitempty"`
+	LogBytes           uint64                 `protobuf:"varint,14,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
+	DiskFreeBytes      uint64                 `protobuf:"varint,15,opt,name=disk_free_bytes,json=diskFreeBytes,proto3" json:"disk_free_bytes,omitempty"`
+	Ready              bool                   `protobuf:"varint,16,opt,name=ready,proto3" json:"ready,omitempty"`
+	Note               string                 `protobuf:"bytes,17,opt,name=note,proto3" json:"note,omitempty"`
+	UptimeMs           int64                  `protobuf:"varint,18,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
+	FirstLog           uint64                 `protobuf:"varint,19,opt,name=first_log,json=firstLog,proto3" json:"first_log,omitempty"`
+	LeaderChanges      uint64                 `protobuf:"varint,20,opt,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
+	StateBytes         uint64                 `protobuf:"varint,21,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	Digest             []byte                 `protobuf:"bytes,22,opt,name=digest,proto3" json:"digest,omitempty"`
+	DigestIndex        uint64                 `protobuf:"varint,23,opt,name=digest_index,json=digestIndex,proto3" json:"digest_index,omitempty"`
+	Watchers           uint64                 `protobuf:"varint,24,opt,name=watchers,proto3" json:"watchers,omitempty"`
+	Sessions           uint64                 `protobuf:"varint,25,opt,name=sessions,proto3" json:"sessions,omitempty"`
+	AdmissionRefused   uint64                 `protobuf:"varint,26,opt,name=admission_refused,json=admissionRefused,proto3" json:"admission_refused,omitempty"`
+	OldestLogMs        int64                  `protobuf:"varint,27,opt,name=oldest_log_ms,json=oldestLogMs,proto3" json:"oldest_log_ms,omitempty"`                   // age of the oldest log entry; -1: not known
+	LastRestoreMs      int64                  `protobuf:"varint,28,opt,name=last_restore_ms,json=lastRestoreMs,proto3" json:"last_restore_ms,omitempty"`             // how long the newest restore of a snapshot took; -1: none
+	SlowestStoreMs     int64                  `protobuf:"varint,29,opt,name=slowest_store_ms,json=slowestStoreMs,proto3" json:"slowest_store_ms,omitempty"`          // the longest call of the log store since the start
+	SnapshotsSent      uint64                 `protobuf:"varint,30,opt,name=snapshots_sent,json=snapshotsSent,proto3" json:"snapshots_sent,omitempty"`               // begun, since the start; rises on while a follower does not catch up
+	WallMs             int64                  `protobuf:"varint,40,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`                                    // its wall clock when it answered; 0: not known
+	ClockAheadMs       int64                  `protobuf:"varint,41,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`                // how far that is provably ahead of the node that gathered the status; below 0: behind
+	MemoryBytes        uint64                 `protobuf:"varint,31,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`                     // what its process may use; 0: not known
+	Backups            *BackupState           `protobuf:"bytes,32,opt,name=backups,proto3" json:"backups,omitempty"`                                                 // unset: it takes no scheduled backups
+	CertificateWarning string                 `protobuf:"bytes,33,opt,name=certificate_warning,json=certificateWarning,proto3" json:"certificate_warning,omitempty"` // why its certificate needs an operator; "": it does not
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *NodeState) Reset() {
@@ -10322,6 +10324,121 @@ func (x *NodeState) GetMemoryBytes() uint64 {
 	return 0
 }
 
+func (x *NodeState) GetBackups() *BackupState {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
+}
+
+func (x *NodeState) GetCertificateWarning() string {
+	if x != nil {
+		return x.CertificateWarning
+	}
+	return ""
+}
+
+// BackupState describes the scheduled backups of one node.
+type BackupState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	EveryMs       int64                  `protobuf:"varint,1,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"`
+	Keep          uint32                 `protobuf:"varint,2,opt,name=keep,proto3" json:"keep,omitempty"`
+	Directory     string                 `protobuf:"bytes,3,opt,name=directory,proto3" json:"directory,omitempty"`
+	NewestFile    string                 `protobuf:"bytes,4,opt,name=newest_file,json=newestFile,proto3" json:"newest_file,omitempty"`          // the name of the newest verified file; "": there is none yet
+	NewestWallMs  int64                  `protobuf:"varint,5,opt,name=newest_wall_ms,json=newestWallMs,proto3" json:"newest_wall_ms,omitempty"` // when that backup began, by the node's wall clock
+	NewestBytes   uint64                 `protobuf:"varint,6,opt,name=newest_bytes,json=newestBytes,proto3" json:"newest_bytes,omitempty"`
+	Files         uint32                 `protobuf:"varint,7,opt,name=files,proto3" json:"files,omitempty"`
+	Failure       string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"` // why the last attempt failed; "": it did not
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupState) Reset() {
+	*x = BackupState{}
+	mi := &file_transport_pb_service_proto_msgTypes[114]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupState) ProtoMessage() {}
+
+func (x *BackupState) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[114]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
+func (*BackupState) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+}
+
+func (x *BackupState) GetEveryMs() int64 {
+	if x != nil {
+		return x.EveryMs
+	}
+	return 0
+}
+
+func (x *BackupState) GetKeep() uint32 {
+	if x != nil {
+		return x.Keep
+	}
+	return 0
+}
+
+func (x *BackupState) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
+func (x *BackupState) GetNewestFile() string {
+	if x != nil {
+		return x.NewestFile
+	}
+	return ""
+}
+
+func (x *BackupState) GetNewestWallMs() int64 {
+	if x != nil {
+		return x.NewestWallMs
+	}
+	return 0
+}
+
+func (x *BackupState) GetNewestBytes() uint64 {
+	if x != nil {
+		return x.NewestBytes
+	}
+	return 0
+}
+
+func (x *BackupState) GetFiles() uint32 {
+	if x != nil {
+		return x.Files
+	}
+	return 0
+}
+
+func (x *BackupState) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 type NodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -10330,7 +10447,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10342,7 +10459,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10355,7 +10472,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 type NodesResponse struct {
@@ -10367,7 +10484,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10379,7 +10496,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10392,7 +10509,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -10411,7 +10528,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10423,7 +10540,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10436,7 +10553,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *AddRequest) GetName() string {
@@ -10455,7 +10572,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10467,7 +10584,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10480,7 +10597,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -10499,7 +10616,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10511,7 +10628,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10524,7 +10641,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -10543,7 +10660,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10555,7 +10672,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10568,7 +10685,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -10587,7 +10704,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10599,7 +10716,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10612,7 +10729,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -10631,7 +10748,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10643,7 +10760,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10656,7 +10773,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -10675,7 +10792,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10687,7 +10804,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10700,7 +10817,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -10719,7 +10836,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10731,7 +10848,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10744,7 +10861,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -10763,7 +10880,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10775,7 +10892,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10788,7 +10905,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -10807,7 +10924,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10819,7 +10936,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10832,7 +10949,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -10853,7 +10970,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10865,7 +10982,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10878,7 +10995,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -10913,7 +11030,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10925,7 +11042,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10938,7 +11055,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -10971,7 +11088,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10983,7 +11100,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10996,7 +11113,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -11017,7 +11134,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11029,7 +11146,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11042,7 +11159,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -11074,7 +11191,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11086,7 +11203,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11099,25 +11216,28 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 type MembersResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	NodeId        string                 `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // who answered
-	Leader        *Leader                `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
-	Applied       uint64                 `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`               // the entry up to which the answer is true: of two, the higher one is newer
-	Members       []*pb.Node             `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`                // all that are recorded and not removed; none: this node has no cluster yet
-	You           *pb.Actor              `protobuf:"bytes,6,opt,name=you,proto3" json:"you,omitempty"`                        // who the caller is by its credential
-	HttpUrl       string                 `protobuf:"bytes,7,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"` // of the node that answered, or "" without an HTTP port; a wildcard host means every interface
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId       string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	NodeId          string                 `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"` // who answered
+	Leader          *Leader                `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
+	Applied         uint64                 `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`               // the entry up to which the answer is true: of two, the higher one is newer
+	Members         []*pb.Node             `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`                // all that are recorded and not removed; none: this node has no cluster yet
+	You             *pb.Actor              `protobuf:"bytes,6,opt,name=you,proto3" json:"you,omitempty"`                        // who the caller is by its credential
+	HttpUrl         string                 `protobuf:"bytes,7,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"` // of the node that answered, or "" without an HTTP port; a wildcard host means every interface
+	ClusterName     string                 `protobuf:"bytes,8,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	AuthoritySha256 []byte                 `protobuf:"bytes,9,opt,name=authority_sha256,json=authoritySha256,proto3" json:"authority_sha256,omitempty"` // of the authority's certificate above that of the node that answered; none without TLS
+	AdmitsNodes     bool                   `protobuf:"varint,10,opt,name=admits_nodes,json=admitsNodes,proto3" json:"admits_nodes,omitempty"`           // the node that answered has the authority's key, so join strings work
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11129,7 +11249,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11142,7 +11262,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -11194,6 +11314,27 @@ func (x *MembersResponse) GetHttpUrl() string {
 	return ""
 }
 
+func (x *MembersResponse) GetClusterName() string {
+	if x != nil {
+		return x.ClusterName
+	}
+	return ""
+}
+
+func (x *MembersResponse) GetAuthoritySha256() []byte {
+	if x != nil {
+		return x.AuthoritySha256
+	}
+	return nil
+}
+
+func (x *MembersResponse) GetAdmitsNodes() bool {
+	if x != nil {
+		return x.AdmitsNodes
+	}
+	return false
+}
+
 type Timing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	HeartbeatMs   int64                  `protobuf:"varint,1,opt,name=heartbeat_ms,json=heartbeatMs,proto3" json:"heartbeat_ms,omitempty"`
@@ -11205,7 +11346,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11217,7 +11358,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11230,7 +11371,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -11267,7 +11408,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11279,7 +11420,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11292,7 +11433,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -11347,7 +11488,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11359,7 +11500,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11372,7 +11513,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -11449,7 +11590,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11461,7 +11602,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11474,7 +11615,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -11509,7 +11650,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11521,7 +11662,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11534,7 +11675,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -11570,7 +11711,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11582,7 +11723,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11595,7 +11736,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -11637,7 +11778,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11649,7 +11790,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11662,7 +11803,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -11702,7 +11843,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11714,7 +11855,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11727,7 +11868,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -11785,7 +11926,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11797,7 +11938,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11810,7 +11951,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -11857,7 +11998,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11869,7 +12010,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11882,7 +12023,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -11902,7 +12043,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11914,7 +12055,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11927,7 +12068,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -11953,7 +12094,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11965,7 +12106,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11978,7 +12119,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -11998,7 +12139,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12010,7 +12151,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12023,7 +12164,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -12049,7 +12190,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12061,7 +12202,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12074,7 +12215,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -12095,7 +12236,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12107,7 +12248,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12120,7 +12261,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -12152,7 +12293,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12164,7 +12305,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12177,7 +12318,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 type NodeStatusResponse struct {
@@ -12189,7 +12330,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12201,7 +12342,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12214,7 +12355,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13035,7 +13176,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
-	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xf3\a\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xd9\b\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13071,7 +13212,19 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0esnapshots_sent\x18\x1e \x01(\x04R\rsnapshotsSent\x12\x17\n" +
 	"\awall_ms\x18( \x01(\x03R\x06wallMs\x12$\n" +
 	"\x0eclock_ahead_ms\x18) \x01(\x03R\fclockAheadMs\x12!\n" +
-	"\fmemory_bytes\x18\x1f \x01(\x04R\vmemoryBytes\"\x0e\n" +
+	"\fmemory_bytes\x18\x1f \x01(\x04R\vmemoryBytes\x123\n" +
+	"\abackups\x18  \x01(\v2\x19.raftboard.v1.BackupStateR\abackups\x12/\n" +
+	"\x13certificate_warning\x18! \x01(\tR\x12certificateWarning\"\xf4\x01\n" +
+	"\vBackupState\x12\x19\n" +
+	"\bevery_ms\x18\x01 \x01(\x03R\aeveryMs\x12\x12\n" +
+	"\x04keep\x18\x02 \x01(\rR\x04keep\x12\x1c\n" +
+	"\tdirectory\x18\x03 \x01(\tR\tdirectory\x12\x1f\n" +
+	"\vnewest_file\x18\x04 \x01(\tR\n" +
+	"newestFile\x12$\n" +
+	"\x0enewest_wall_ms\x18\x05 \x01(\x03R\fnewestWallMs\x12!\n" +
+	"\fnewest_bytes\x18\x06 \x01(\x04R\vnewestBytes\x12\x14\n" +
+	"\x05files\x18\a \x01(\rR\x05files\x12\x18\n" +
+	"\afailure\x18\b \x01(\tR\afailure\"\x0e\n" +
 	"\fNodesRequest\">\n" +
 	"\rNodesResponse\x12-\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x17.raftboard.v1.NodeStateR\x05nodes\"0\n" +
@@ -13112,7 +13265,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x10\n" +
-	"\x0eMembersRequest\"\x8d\x02\n" +
+	"\x0eMembersRequest\"\xfe\x02\n" +
 	"\x0fMembersResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -13121,7 +13274,11 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aapplied\x18\x04 \x01(\x04R\aapplied\x122\n" +
 	"\amembers\x18\x05 \x03(\v2\x18.raftboard.board.v1.NodeR\amembers\x12+\n" +
 	"\x03you\x18\x06 \x01(\v2\x19.raftboard.board.v1.ActorR\x03you\x12\x19\n" +
-	"\bhttp_url\x18\a \x01(\tR\ahttpUrl\"g\n" +
+	"\bhttp_url\x18\a \x01(\tR\ahttpUrl\x12!\n" +
+	"\fcluster_name\x18\b \x01(\tR\vclusterName\x12)\n" +
+	"\x10authority_sha256\x18\t \x01(\fR\x0fauthoritySha256\x12!\n" +
+	"\fadmits_nodes\x18\n" +
+	" \x01(\bR\vadmitsNodes\"g\n" +
 	"\x06Timing\x12!\n" +
 	"\fheartbeat_ms\x18\x01 \x01(\x03R\vheartbeatMs\x12\x1f\n" +
 	"\velection_ms\x18\x02 \x01(\x03R\n" +
@@ -13253,7 +13410,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 150)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),           // 0: raftboard.v1.Consistency
 	(Change)(0),                // 1: raftboard.v1.Change
@@ -13371,106 +13528,107 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*StatusResponse)(nil),     // 113: raftboard.v1.StatusResponse
 	(*MemoryBudget)(nil),       // 114: raftboard.v1.MemoryBudget
 	(*NodeState)(nil),          // 115: raftboard.v1.NodeState
-	(*NodesRequest)(nil),       // 116: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),      // 117: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),         // 118: raftboard.v1.AddRequest
-	(*AddResponse)(nil),        // 119: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),      // 120: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),     // 121: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),     // 122: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),    // 123: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),      // 124: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),     // 125: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),    // 126: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),   // 127: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),    // 128: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),   // 129: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),    // 130: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),      // 131: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),     // 132: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),    // 133: raftboard.v1.MembersResponse
-	(*Timing)(nil),             // 134: raftboard.v1.Timing
-	(*HelloRequest)(nil),       // 135: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),      // 136: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),      // 137: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),     // 138: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),        // 139: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),       // 140: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),     // 141: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),    // 142: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),       // 143: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),      // 144: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),      // 145: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),     // 146: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),      // 147: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),     // 148: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),  // 149: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil), // 150: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),         // 151: raftboard.board.v1.Command
-	(*pb.Result)(nil),          // 152: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),       // 153: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),       // 154: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),     // 155: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),     // 156: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),          // 157: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),         // 158: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),    // 159: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),      // 160: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),          // 161: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),       // 162: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),       // 163: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),         // 164: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),          // 165: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),         // 166: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),           // 167: raftboard.v1.WhoQuery
-	(pb.LeaseState)(0),         // 168: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),               // 169: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),       // 170: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil), // 171: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),           // 172: raftboard.board.v1.Ended
-	(pb.ItemStatus)(0),         // 173: raftboard.board.v1.ItemStatus
-	(*pb.Execution)(nil),       // 174: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),      // 175: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),      // 176: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),    // 177: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),    // 178: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),         // 179: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),        // 180: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),   // 181: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),     // 182: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),         // 183: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),      // 184: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),      // 185: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),        // 186: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),         // 187: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),        // 188: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),          // 189: raftboard.v1.WhoAnswer
-	(*pb.Entry)(nil),           // 190: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),           // 191: raftboard.board.v1.Lease
-	(pb.Mode)(0),               // 192: raftboard.board.v1.Mode
-	(*pb.Mark)(nil),            // 193: raftboard.board.v1.Mark
-	(*pb.Event)(nil),           // 194: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),       // 195: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),         // 196: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),        // 197: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),        // 198: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),         // 199: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),           // 200: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),   // 201: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),    // 202: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),           // 203: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),       // 204: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),   // 205: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),     // 206: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),          // 207: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),            // 208: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),  // 209: raftboard.board.v1.SnapshotRecord
-	(*pb.Node)(nil),            // 210: raftboard.board.v1.Node
-	(*pb.Actor)(nil),           // 211: raftboard.board.v1.Actor
+	(*BackupState)(nil),        // 116: raftboard.v1.BackupState
+	(*NodesRequest)(nil),       // 117: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),      // 118: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),         // 119: raftboard.v1.AddRequest
+	(*AddResponse)(nil),        // 120: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),      // 121: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),     // 122: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),     // 123: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),    // 124: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),      // 125: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),     // 126: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),    // 127: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),   // 128: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),    // 129: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),   // 130: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),    // 131: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),      // 132: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),     // 133: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),    // 134: raftboard.v1.MembersResponse
+	(*Timing)(nil),             // 135: raftboard.v1.Timing
+	(*HelloRequest)(nil),       // 136: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),      // 137: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),      // 138: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),     // 139: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),        // 140: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),       // 141: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),     // 142: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),    // 143: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),       // 144: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),      // 145: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),      // 146: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),     // 147: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),      // 148: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),     // 149: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),  // 150: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil), // 151: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),         // 152: raftboard.board.v1.Command
+	(*pb.Result)(nil),          // 153: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),       // 154: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),       // 155: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),     // 156: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),     // 157: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),          // 158: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),         // 159: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),    // 160: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),      // 161: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),          // 162: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),       // 163: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),       // 164: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),         // 165: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),          // 166: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),         // 167: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),           // 168: raftboard.v1.WhoQuery
+	(pb.LeaseState)(0),         // 169: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),               // 170: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),       // 171: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil), // 172: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),           // 173: raftboard.board.v1.Ended
+	(pb.ItemStatus)(0),         // 174: raftboard.board.v1.ItemStatus
+	(*pb.Execution)(nil),       // 175: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),      // 176: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),      // 177: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),    // 178: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),    // 179: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),         // 180: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),        // 181: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),   // 182: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),     // 183: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),         // 184: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),      // 185: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),      // 186: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),        // 187: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),         // 188: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),        // 189: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),          // 190: raftboard.v1.WhoAnswer
+	(*pb.Entry)(nil),           // 191: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),           // 192: raftboard.board.v1.Lease
+	(pb.Mode)(0),               // 193: raftboard.board.v1.Mode
+	(*pb.Mark)(nil),            // 194: raftboard.board.v1.Mark
+	(*pb.Event)(nil),           // 195: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),       // 196: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),         // 197: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),        // 198: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),        // 199: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),         // 200: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),           // 201: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),   // 202: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),    // 203: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),           // 204: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),       // 205: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),   // 206: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),     // 207: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),          // 208: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),            // 209: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),  // 210: raftboard.board.v1.SnapshotRecord
+	(*pb.Node)(nil),            // 211: raftboard.board.v1.Node
+	(*pb.Actor)(nil),           // 212: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	151, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	152, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	152, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	153, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	2,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	6,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -13498,18 +13656,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	53,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	57,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	55,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	153, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	154, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	155, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	156, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	157, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	158, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	159, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	160, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	161, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	162, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	154, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	155, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	156, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	157, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	158, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	159, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	160, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	161, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	162, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	163, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	39,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	163, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	164, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	13,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	16,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	20,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -13517,16 +13675,16 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	22,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	23,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	24,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	164, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	165, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	166, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	167, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	168, // 52: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	169, // 53: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	165, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	166, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	167, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	168, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	169, // 52: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	170, // 53: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	15,  // 54: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	170, // 55: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	171, // 56: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	172, // 57: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	171, // 55: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	172, // 56: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	173, // 57: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
 	26,  // 58: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	65,  // 59: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
 	27,  // 60: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
@@ -13536,16 +13694,16 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	29,  // 64: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
 	31,  // 65: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
 	32,  // 66: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	173, // 67: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	171, // 68: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	174, // 67: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	172, // 68: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	34,  // 69: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
 	27,  // 70: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
 	36,  // 71: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
 	38,  // 72: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	174, // 73: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	152, // 74: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	175, // 73: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	153, // 74: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	2,   // 75: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	172, // 76: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	173, // 76: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	59,  // 77: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	60,  // 78: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	62,  // 79: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
@@ -13571,18 +13729,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	86,  // 99: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
 	88,  // 100: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	56,  // 101: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	175, // 102: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	176, // 103: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	177, // 104: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	178, // 105: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	179, // 106: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	180, // 107: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	181, // 108: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	182, // 109: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	183, // 110: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	184, // 111: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	176, // 102: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	177, // 103: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	178, // 104: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	179, // 105: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	180, // 106: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	181, // 107: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	182, // 108: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	183, // 109: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	184, // 110: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	185, // 111: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	40,  // 112: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	185, // 113: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	186, // 113: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
 	14,  // 114: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
 	17,  // 115: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
 	28,  // 116: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
@@ -13590,67 +13748,67 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	33,  // 118: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
 	35,  // 119: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
 	37,  // 120: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	186, // 121: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	187, // 122: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	188, // 123: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	189, // 124: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	190, // 125: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	191, // 126: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	192, // 127: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	193, // 128: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	190, // 129: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	193, // 130: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	187, // 121: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	188, // 122: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	189, // 123: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	190, // 124: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	191, // 125: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	192, // 126: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	193, // 127: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	194, // 128: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	191, // 129: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	194, // 130: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	61,  // 131: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	190, // 132: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	191, // 133: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	193, // 134: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	191, // 132: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	192, // 133: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	194, // 134: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	65,  // 135: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	191, // 136: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	173, // 137: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	171, // 138: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	191, // 139: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	192, // 136: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	174, // 137: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	172, // 138: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	192, // 139: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
 	15,  // 140: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
 	69,  // 141: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
 	68,  // 142: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	173, // 143: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	194, // 144: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	195, // 145: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	171, // 146: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	196, // 147: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	174, // 143: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	195, // 144: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	196, // 145: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	172, // 146: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	197, // 147: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
 	73,  // 148: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	197, // 149: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	171, // 150: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	194, // 151: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	198, // 152: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	198, // 149: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	172, // 150: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	195, // 151: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	199, // 152: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
 	75,  // 153: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
 	74,  // 154: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	199, // 155: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	192, // 156: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	200, // 157: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	200, // 155: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	193, // 156: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	201, // 157: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
 	1,   // 158: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	190, // 159: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	190, // 160: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	191, // 159: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	191, // 160: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
 	76,  // 161: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
 	79,  // 162: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	201, // 163: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	193, // 164: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	190, // 165: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	193, // 166: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	202, // 163: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	194, // 164: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	191, // 165: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	194, // 166: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
 	83,  // 167: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
 	92,  // 168: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	190, // 169: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	202, // 170: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	203, // 171: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	204, // 172: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	205, // 173: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	191, // 169: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	203, // 170: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	204, // 171: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	205, // 172: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	206, // 173: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
 	84,  // 174: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	206, // 175: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	207, // 175: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
 	92,  // 176: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
 	91,  // 177: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	199, // 178: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	207, // 179: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	208, // 180: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	191, // 181: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	200, // 178: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	208, // 179: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	209, // 180: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	192, // 181: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
 	3,   // 182: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
 	5,   // 183: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
 	95,  // 184: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
@@ -13660,103 +13818,104 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	97,  // 188: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
 	96,  // 189: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
 	2,   // 190: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	169, // 191: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	170, // 191: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
 	102, // 192: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	190, // 193: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	191, // 193: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
 	103, // 194: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
 	104, // 195: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
 	106, // 196: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	152, // 197: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	153, // 197: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
 	98,  // 198: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
 	99,  // 199: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
 	105, // 200: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	194, // 201: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	190, // 202: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	195, // 201: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	191, // 202: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
 	109, // 203: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
 	110, // 204: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
 	111, // 205: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	209, // 206: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	201, // 207: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	210, // 206: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	202, // 207: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
 	115, // 208: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
 	2,   // 209: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
 	79,  // 210: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
 	114, // 211: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	115, // 212: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	2,   // 213: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	114, // 214: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 215: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	210, // 216: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	211, // 217: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	210, // 218: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	134, // 219: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	210, // 220: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	2,   // 221: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	210, // 222: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	134, // 223: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	210, // 224: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	210, // 225: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	134, // 226: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	210, // 227: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	151, // 228: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	141, // 229: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	152, // 230: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	2,   // 231: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	142, // 232: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	152, // 233: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	115, // 234: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	94,  // 235: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	3,   // 236: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	5,   // 237: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	98,  // 238: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	100, // 239: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	107, // 240: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	112, // 241: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	116, // 242: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	118, // 243: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	120, // 244: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	122, // 245: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	124, // 246: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	126, // 247: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	128, // 248: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	130, // 249: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	132, // 250: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	135, // 251: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	137, // 252: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	139, // 253: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	141, // 254: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	143, // 255: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	145, // 256: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	149, // 257: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	147, // 258: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	96,  // 259: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	4,   // 260: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	58,  // 261: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	99,  // 262: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	101, // 263: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	108, // 264: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	113, // 265: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	117, // 266: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	119, // 267: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	121, // 268: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	123, // 269: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	125, // 270: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	127, // 271: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	129, // 272: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	131, // 273: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	133, // 274: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	136, // 275: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	138, // 276: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	140, // 277: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	142, // 278: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	144, // 279: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	146, // 280: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	150, // 281: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	148, // 282: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	259, // [259:283] is the sub-list for method output_type
-	235, // [235:259] is the sub-list for method input_type
-	235, // [235:235] is the sub-list for extension type_name
-	235, // [235:235] is the sub-list for extension extendee
-	0,   // [0:235] is the sub-list for field type_name
+	116, // 212: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	115, // 213: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	2,   // 214: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	114, // 215: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 216: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	211, // 217: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	212, // 218: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	211, // 219: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	135, // 220: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	211, // 221: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	2,   // 222: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	211, // 223: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	135, // 224: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	211, // 225: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	211, // 226: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	135, // 227: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	211, // 228: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	152, // 229: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	142, // 230: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	153, // 231: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	2,   // 232: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	143, // 233: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	153, // 234: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	115, // 235: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	94,  // 236: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	3,   // 237: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	5,   // 238: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	98,  // 239: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	100, // 240: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	107, // 241: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	112, // 242: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	117, // 243: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	119, // 244: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	121, // 245: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	123, // 246: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	125, // 247: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	127, // 248: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	129, // 249: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	131, // 250: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	133, // 251: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	136, // 252: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	138, // 253: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	140, // 254: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	142, // 255: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	144, // 256: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	146, // 257: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	150, // 258: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	148, // 259: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	96,  // 260: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	4,   // 261: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	58,  // 262: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	99,  // 263: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	101, // 264: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	108, // 265: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	113, // 266: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	118, // 267: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	120, // 268: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	122, // 269: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	124, // 270: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	126, // 271: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	128, // 272: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	130, // 273: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	132, // 274: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	134, // 275: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	137, // 276: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	139, // 277: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	141, // 278: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	143, // 279: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	145, // 280: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	147, // 281: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	151, // 282: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	149, // 283: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	260, // [260:284] is the sub-list for method output_type
+	236, // [236:260] is the sub-list for method input_type
+	236, // [236:236] is the sub-list for extension type_name
+	236, // [236:236] is the sub-list for extension extendee
+	0,   // [0:236] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -13897,14 +14056,14 @@ func file_transport_pb_service_proto_init() {
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[126].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[127].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   149,
+			NumMessages:   150,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

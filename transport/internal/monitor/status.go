@@ -39,13 +39,16 @@ type Monitor struct {
 	HTTPURL string // where this node serves HTTP, or ""
 	Started time.Time
 
+	AdmitsNodes bool // this node holds the key of the authority
+
 	looking        looks
 	ExpectedVoters atomic.Int64 // the --bootstrap-expect of a node that joined instead of founding
 }
 
 func (s *Monitor) Members() *wirepb.MembersResponse {
 	answer := &wirepb.MembersResponse{NodeId: s.Member.Self.Id, Leader: s.Member.Leader(), HttpUrl: s.HTTPURL}
-	answer.ClusterId, _ = s.Member.Identity()
+	answer.ClusterId, answer.ClusterName = s.Member.Identity()
+	answer.AuthoritySha256, answer.AdmitsNodes = s.Wire.AuthorityPin(), s.AdmitsNodes
 	n := s.Member.Node.Load()
 	if n == nil {
 		return answer

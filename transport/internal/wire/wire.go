@@ -3,12 +3,14 @@ package wire
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -44,6 +46,7 @@ type Wire struct {
 	logger   hclog.Logger
 	troubles rate.Sometimes
 	expiring rate.Sometimes
+	pin      atomic.Pointer[[sha256.Size]byte] // finding the issuer checks signatures, and clients ask for it often
 }
 
 // New warns at once if the certificate ends soon. Without files, connections are plaintext.
@@ -87,6 +90,11 @@ func (w *Wire) Reloaded(changed bool, err error) {
 	case changed:
 		w.logger.Info("new certificates are in use from the next connection on", "expires", w.Files.Expires())
 	}
+	if w.Files != nil && (changed || w.pin.Load() == nil) {
+		if issuer := w.Files.Issuer(); issuer != nil {
+			w.pin.Store(new(sha256.Sum256(issuer.Raw)))
+		}
+	}
 	if warning := w.Warning(); warning != "" {
 		w.expiring.Do(func() { w.logger.Warn(warning) })
 	}
@@ -108,6 +116,14 @@ func (w *Wire) Expires() time.Time {
 		return time.Time{}
 	}
 	return w.Files.Expires()
+}
+
+// AuthorityPin is the SHA-256 of the authority that vouches for this node; nil without TLS.
+func (w *Wire) AuthorityPin() []byte {
+	if pin := w.pin.Load(); pin != nil {
+		return pin[:]
+	}
+	return nil
 }
 
 // Trouble notes a connection that came to nothing for a reason somebody can mend.

@@ -1,0 +1,122 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/invite"
+	wirepb "raftboard/transport/pb"
+)
+
+// DefaultJoinTTL is how long a join string works unless InviteNode is told otherwise.
+const DefaultJoinTTL = time.Hour
+
+// maxInviteEndpoints keeps a string short enough to paste. Its holder learns of further nodes from these.
+const maxInviteEndpoints = 9
+
+// Invitation is a join string or a login string. Text is as secret as a password, and exists nowhere else.
+type Invitation struct {
+	ID        string // of its credential, for RevokeCredential
+	Text      string
+	Endpoints []string // the gRPC addresses that Text names
+}
+
+// Invite creates a token as CreateCredential does, and returns it as a login string, which also names the nodes and pins
+// their authority. Endpoints replace the nodes' own addresses, for a holder who reaches them through others.
+// It adds ErrWrongState to the refusals of CreateCredential, for a cluster without TLS.
+func (c *Client) Invite(ctx context.Context, cred *boardpb.Credential, ttl time.Duration, endpoints ...string) (Invitation, error) {
+	if cred.GetCertificate() != "" {
+		return Invitation{}, inviteRefusal(boardpb.Code_CODE_BAD_REQUEST, "certificate", "a login string holds a token, not a certificate",
+			"admit the certificate with `raftboard token create NAME --certificate URI`")
+	}
+	return c.invite(ctx, invite.Login, cred, ttl, endpoints)
+}
+
+// InviteNode returns a join string. Until ttl is over or it is revoked, it makes any number of machines nodes, and so gives them
+// full control of the cluster. A ttl of 0 means DefaultJoinTTL. A cluster that does not hold its authority's key refuses
+// with ErrWrongState.
+func (c *Client) InviteNode(ctx context.Context, ttl time.Duration, endpoints ...string) (Invitation, error) {
+	return c.invite(ctx, invite.Join, &boardpb.Credential{Principal: "join", AdmitsNodes: true}, cmp.Or(ttl, DefaultJoinTTL), endpoints)
+}
+
+// invite creates the credential last, so that a refusal leaves none behind.
+func (c *Client) invite(ctx context.Context, kind invite.Kind, cred *boardpb.Credential, ttl time.Duration, endpoints []string) (Invitation, error) {
+	if err := checkInviteEndpoints(endpoints); err != nil {
+		return Invitation{}, err
+	}
+	members, err := c.currentMembers(ctx)
+	switch {
+	case err != nil:
+		return Invitation{}, err
+	case len(members.AuthoritySha256) != sha256.Size:
+		return Invitation{}, inviteRefusal(boardpb.Code_CODE_WRONG_STATE, "tls", "this node has no TLS, or is of a release that has no invitations",
+			"`raftboard dev` needs no invitation; `raftboard serve --init` founds a cluster that has them")
+	case kind == invite.Join && !members.AdmitsNodes:
+		return Invitation{}, inviteRefusal(boardpb.Code_CODE_WRONG_STATE, "authority", "this cluster does not hold the key of its certificate authority, so it cannot admit a node",
+			"issue the node's certificate yourself, and start it with --tls-cert, --tls-key, --tls-ca and --join HOST:PORT")
+	}
+	if len(endpoints) == 0 {
+		if endpoints = memberAddresses(members); len(endpoints) == 0 {
+			return Invitation{}, inviteRefusal(boardpb.Code_CODE_WRONG_STATE, "addresses", "no node has an address that others can dial",
+				"name one with `raftboard invite --address HOST:PORT`, or restart the node with --advertise HOST")
+		}
+	}
+	id, token, err := c.CreateCredential(ctx, cred, ttl)
+	if err != nil {
+		return Invitation{}, err
+	}
+	text := invite.Invitation{Kind: kind, Cluster: members.ClusterName, Endpoints: endpoints, Pin: [sha256.Size]byte(members.AuthoritySha256), Token: token}
+	return Invitation{ID: id, Text: text.Encode(), Endpoints: endpoints}, nil
+}
+
+// currentMembers reads first, which waits for a leader: a node that has just founded its cluster lists no member before that.
+func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, error) {
+	current, err := c.Boards(ctx)
+	if err != nil {
+		return nil, err
+	}
+	members, err := ask(ctx, c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
+		return s.Members(ctx, &wirepb.MembersRequest{})
+	})
+	if nodes := current.GetCluster().GetNodes(); err == nil && len(nodes) > 0 {
+		members.Members = nodes
+	}
+	return members, err
+}
+
+func memberAddresses(members *wirepb.MembersResponse) (addresses []string) {
+	for _, n := range members.Members {
+		if !n.Removed && usable(n.GrpcAddr) {
+			addresses = append(addresses, n.GrpcAddr)
+		}
+	}
+	slices.Sort(addresses)
+	addresses = slices.Compact(addresses)
+	return addresses[:min(len(addresses), maxInviteEndpoints)]
+}
+
+func checkInviteEndpoints(endpoints []string) error {
+	if len(endpoints) > maxInviteEndpoints {
+		return inviteRefusal(boardpb.Code_CODE_BAD_REQUEST, "addresses", fmt.Sprintf("a string names at most %d addresses, not %d", maxInviteEndpoints, len(endpoints)),
+			"name fewer; a client learns of the other nodes by itself")
+	}
+	for _, addr := range endpoints {
+		odd := strings.ContainsFunc(addr, func(r rune) bool { return r == ',' || r == '/' || r <= ' ' || r >= unicode.MaxASCII })
+		if odd || !usable(addr) {
+			return inviteRefusal(boardpb.Code_CODE_BAD_REQUEST, "addresses", fmt.Sprintf("%.80q is no address that others can dial", invite.Redact(addr)),
+				"give a host and the gRPC port, such as board.example.com:8970")
+		}
+	}
+	return nil
+}
+
+func inviteRefusal(code boardpb.Code, field, message, hint string) error {
+	return &Error{Result: &boardpb.Result{Code: code, Field: field, Message: message, Hint: hint}}
+}
