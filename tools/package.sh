@@ -69,7 +69,7 @@ stage() {
   mkdir "$1"
   go build -trimpath -buildvcs=false -ldflags "-s -w -X main.linked=$version" -o "$1/" ./cmd/raftboard
   notices >"$1/THIRD-PARTY-NOTICES.txt"
-  git ls-files -z '*.md' docs client/example{,keys,agents,steer,team}_test.go deploy/{systemd,helm,compose.yaml} ':!*/testdata/*' | xargs -0 cp --no-preserve=mode --parents -t "$1"
+  git ls-files -z '*.md' docs client/example{,keys,agents,steer,team}_test.go deploy/{systemd,helm,nginx,compose.yaml} ':!*/testdata/*' | xargs -0 cp --no-preserve=mode --parents -t "$1"
   find "$1" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 }
 
@@ -79,9 +79,8 @@ deb() {
   cp -R "$1" "$docs"
   mv "$docs/raftboard" "$tree/usr/bin"
   install -D -m 0644 -t "$tree/lib/systemd/system" deploy/systemd/raftboard.service
-  install -D -m 0640 -t "$tree/etc/raftboard" deploy/systemd/raftboard.env
+  install -D -m 0644 -t "$tree/usr/share/raftboard" deploy/systemd/raftboard.env
   install -t "$tree/DEBIAN" deploy/debian/{postinst,prerm,postrm}
-  echo /etc/raftboard/raftboard.env >"$tree/DEBIAN/conffiles"
   {
     cat deploy/debian/control
     echo "Version: ${version//-/\~}" # Debian sorts 1.0~rc1 before 1.0

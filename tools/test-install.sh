@@ -12,6 +12,7 @@ block() { sed -n "/^## $1\$/,/^## /p" "$manual" | sed -n '/^```sh$/,/^```$/p' | 
 is_static() { ! ldd "$1" >/dev/null 2>&1 && "$1" version; }
 
 VERSION=1.2.3-rc1 OUT=$scratch tools/package.sh "linux/$(go env GOARCH)"
+git show c093288:deploy/systemd/raftboard.env >"$scratch/released.env"
 cd "$scratch"
 block 'From the source' >source.sh
 block 'From an archive' >archive.sh
@@ -39,7 +40,7 @@ if [ "$(id -u)" != 0 ]; then
   exit
 fi
 echo '-- from the .deb, on overlays that leave this machine as it is'
-unshare --mount bash -eux <<'SCRIPT'
+unshare --mount bash -euxo pipefail <<'SCRIPT'
 mkdir layers && mount -t tmpfs layers layers
 for dir in etc usr var; do
   mkdir -p layers/$dir/{upper,work}
@@ -48,7 +49,8 @@ done
 mount -t tmpfs run /run # the package must not reach this machine's systemd
 test -L /lib            # otherwise the unit would land outside the overlays
 
-sh -e debian.sh
+sh -e debian.sh | grep RAFTBOARD_INIT=true
+test -z "$(grep '^[^#]' /etc/raftboard/raftboard.env)"
 test -x "$(sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' /lib/systemd/system/raftboard.service)"
 setpriv --reuid raftboard --regid raftboard --clear-groups test -r /etc/raftboard/raftboard.env
 
@@ -56,7 +58,18 @@ echo RAFTBOARD_NODE_NAME=edited >>/etc/raftboard/raftboard.env
 sh -e debian.sh
 grep -q edited /etc/raftboard/raftboard.env
 
-mkdir -p /var/lib/raftboard && touch /var/lib/raftboard/data
+mkdir -p /var/{lib,backups}/raftboard && touch /var/{lib,backups}/raftboard/data
+test "$(dpkg --purge raftboard | grep -c 'raftboard was kept')" = 2
+test ! -e /usr/bin/raftboard -a ! -e /etc/raftboard -a -e /var/lib/raftboard/data -a -e /var/backups/raftboard/data
+
+# The package of 0.2.0 had its settings as a conffile, and they started a node without an edit.
+install -D -m 0640 released.env old/etc/raftboard/raftboard.env
+mkdir -m 0755 old/DEBIAN && echo /etc/raftboard/raftboard.env >old/DEBIAN/conffiles
+printf '%s\n' 'Package: raftboard' 'Version: 0.2.0' 'Architecture: all' 'Maintainer: test' 'Description: the settings' >old/DEBIAN/control
+dpkg-deb --build old old.deb
+dpkg --install old.deb
+sh -e debian.sh
+cmp released.env /etc/raftboard/raftboard.env
 dpkg --purge raftboard
-test ! -e /usr/bin/raftboard -a ! -e /etc/raftboard/raftboard.env -a -e /var/lib/raftboard/data
+test ! -e /etc/raftboard
 SCRIPT

@@ -48,7 +48,7 @@ func TestEveryFlagAndVariableUnderDeployExists(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range flagWord.FindAllStringSubmatch(string(text), -1) {
-			if name := m[1]; name != "now" && name != "help" && !flags[name] { // systemctl's, and everybody's
+			if name := m[1]; name != "now" && name != "help" && name != "node" && !flags[name] { // systemctl's, everybody's and invite's
 				t.Errorf("%s: serve has no flag --%s", path, name)
 			}
 			found++
@@ -65,7 +65,7 @@ func TestEveryFlagAndVariableUnderDeployExists(t *testing.T) {
 	}
 }
 
-// The file as it is delivered must start a node: every value is one its flag takes.
+// A user removes the # from a line, so every value must be one that its flag takes.
 func TestEveryValueOfTheEnvironmentFileIsAccepted(t *testing.T) {
 	_, variables := serveFlagSet(t)
 	text, err := os.ReadFile("../../deploy/systemd/raftboard.env")
@@ -92,6 +92,12 @@ func TestTheUnitNotifiesAndIsHardened(t *testing.T) {
 	}
 	if strings.Contains(string(text), "\nProcSubset=") {
 		t.Error("ProcSubset hides the listen backlog and the boot time from the node")
+	}
+	if strings.Contains(string(text), "\nMemoryDenyWriteExecute=") {
+		t.Error("MemoryDenyWriteExecute crashes a hook that is written for Node.js")
+	}
+	if !regexp.MustCompile(`\nRestrictAddressFamilies=.*\bAF_NETLINK\b`).Match(text) {
+		t.Error("without AF_NETLINK the node cannot list the addresses for its certificate")
 	}
 	for _, line := range []string{"Type=notify", "StateDirectory=raftboard", "ProtectSystem=strict", "NoNewPrivileges=yes",
 		"LimitNOFILE=65536", "Restart=on-failure", "TimeoutStopSec=60"} {

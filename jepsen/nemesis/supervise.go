@@ -12,8 +12,8 @@ import (
 
 const (
 	// restartAfter is how long a node that ended by itself stays down, and mostRestarts how
-	// often it is started again until somebody looks at it: RestartSec and StartLimitBurst of
-	// deploy/systemd/raftboard.service.
+	// often it is started again until somebody looks at it. A run is short, so the pause is shorter
+	// than RestartSec of deploy/systemd/raftboard.service.
 	restartAfter = 2 * time.Second
 	mostRestarts = 5
 	lookEvery    = 50 * time.Millisecond
