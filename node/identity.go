@@ -32,6 +32,10 @@ const (
 	lostAndFound   = "lost+found" // mkfs leaves it at the top of a new volume
 )
 
+// BackupsDir is the folder of a data directory for scheduled backups. A fresh directory may have it already: it can be
+// a mount point, or all that an operator kept.
+const BackupsDir = "backups"
+
 // Identity is who a data directory belongs to. It is written once and then only completed.
 type Identity struct {
 	NodeID      string `json:"node_id"`
@@ -157,7 +161,7 @@ func (d *Dir) create(want Want) error {
 	}
 	for _, e := range entries {
 		// An identity without a version is a first start that was cut short.
-		if n := e.Name(); n != lockFile && n != identityFile && n != lostAndFound && !strings.HasSuffix(n, ".tmp") {
+		if n := e.Name(); n != lockFile && n != identityFile && n != lostAndFound && n != BackupsDir && !strings.HasSuffix(n, ".tmp") {
 			return &DirError{Dir: d.path,
 				What: fmt.Sprintf("it has no %s but holds %q: it is not a raftboard data directory", versionFile, n),
 				Hint: fmt.Sprintf("give an empty directory with --data-dir, or, if it is one, write the missing file again: "+

@@ -77,6 +77,8 @@ type Config struct {
 
 	Hooks Hooks // the operator's own rules; its zero value is none
 
+	Backups Backups // that this node takes by itself
+
 	// Metrics is where the series of /metrics are registered, one registry for one server; nil is a
 	// new one, which holds this server's own and not those of the Raft library.
 	Metrics *prometheus.Registry
@@ -166,6 +168,9 @@ func (c *Config) Validate() error {
 	}
 	if err := c.Limits.Validate(); err != nil {
 		return wrong("limits", err.Error(), "raise it")
+	}
+	if err := c.Backups.validate(); err != nil {
+		return err
 	}
 	if err := c.validateTiming(); err != nil {
 		return err

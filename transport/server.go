@@ -87,6 +87,9 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err := s.assembleAPI(); err != nil {
 		return nil, err
 	}
+	if s.monitor.Backups, err = s.cfg.prepareBackups(); err != nil {
+		return nil, err
+	}
 	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) }) // who starts at the same time gets an answer
 	if s.httpListener != nil {
 		s.serveHTTP()
@@ -177,6 +180,7 @@ func (s *Server) belong() error {
 	s.running.Go(func() { s.enlist.FollowRecord(s.ctx, n) })
 	s.running.Go(func() { s.followLeader(n) })
 	s.running.Go(func() { s.service.RunReceipts(s.ctx) })
+	s.running.Go(func() { s.takeBackups(n) })
 	if planted.Bug("M21") { // the bug: a leader's own timer, of which the log knows nothing
 		s.running.Go(func() { s.timeLeases(n) })
 	}

@@ -60,6 +60,9 @@ func Node(n *wirepb.NodeState) Object {
 		o.Add("digest_index", n.GetDigestIndex())
 	}
 	o.AddSet("memory_bytes", n.GetMemoryBytes())
+	if n.GetBackups() != nil {
+		o.Add("backups", backups(n))
+	}
 	o.AddSet("note", n.GetNote())
 	return o
 }

@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	fsmstate "raftboard/fsm/state"
 	"raftboard/node"
+	wirepb "raftboard/transport/pb"
 )
 
 // Now is what a node has at the moment of a scrape.
@@ -22,6 +23,8 @@ type Now struct {
 	NameOf             func(id string) string // of a node
 	Ready              bool                   // what /readyz answers
 	CAExpires          time.Time              // of the authority behind the own certificate; zero without TLS
+	Backups            *wirepb.BackupState    // nil without a schedule
+	BackupFailures     uint64
 }
 
 // boardLabels is how many boards have series of their own; further ones are added up.
@@ -74,6 +77,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.gauge("raftboard_tls_ca_expiry_timestamp_seconds", "When the authority behind this node's certificate expires.", float64(now.CAExpires.Unix()))
 	}
 	o.gauge("raftboard_ready", "1 while /readyz answers 200.", oneIf(now.Ready))
+	o.backups(now.Backups, now.BackupFailures)
 	if now.Node == nil {
 		return
 	}

@@ -25,7 +25,9 @@ func clusterRoutes() group {
 		"Node": `name id role suffrage ready:bool grpc_addr raft_addr version term:int applied:int commit:int first_log:int last_log:int
 			snapshot_index:int last_contact_ms:int state_bytes:int log_bytes:int disk_free_bytes:int oldest_log_ms:int last_restore_ms:int
 			slowest_store_ms:int snapshots_sent:int uptime_ms:int watchers:int sessions:int admission_refused:int digest? digest_index?:int
-			note? max_level?:int memory_bytes?:int`,
+			note? max_level?:int memory_bytes?:int backups?:Backups`,
+		"Backups":    "every_ms:int keep:int directory files:int newest?:BackupFile failure?",
+		"BackupFile": "file time age_ms:int bytes:int",
 	}}
 }
 

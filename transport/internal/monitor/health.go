@@ -114,6 +114,7 @@ func (s *Monitor) Now() metrics.Now {
 		Node: s.Member.Node.Load(), Sessions: sessions, Watchers: watchers,
 		Refused:  refused,
 		LogBytes: dirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
+		Backups: s.Backups.State(), BackupFailures: s.Backups.Failures(),
 		NameOf: func(id string) string {
 			if known := s.Member.NodeByID(id); known != nil {
 				return known.Name

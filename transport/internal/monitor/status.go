@@ -15,6 +15,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/platform"
+	"raftboard/transport/internal/backups"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
@@ -38,6 +39,7 @@ type Monitor struct {
 	Memory  uint64 // that this process may use
 	HTTPURL string // where this node serves HTTP, or ""
 	Started time.Time
+	Backups *backups.Schedule // nil if this node takes none
 
 	AdmitsNodes bool // this node holds the key of the authority
 
@@ -89,7 +91,7 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 		answer.Nodes = s.AskStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
-			budgetWarnings(answer.Memory, answer.Boards))
+			budgetWarnings(answer.Memory, answer.Boards), backupWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes { // suffrage as this node knows it
@@ -178,6 +180,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		DiskFreeBytes:    diskFree(s.DataDir),
 		AdmissionRefused: refused,
 		MemoryBytes:      s.Memory,
+		Backups:          s.Backups.State(),
 	}
 	if err := s.Member.Ready(); err != nil {
 		state.Note = err.Error()

@@ -152,6 +152,9 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	if m := s.GetMemory(); m != nil {
 		_, _ = fmt.Fprintln(w, memoryLine(m))
 	}
+	if line := backupsLine(s); line != "" {
+		_, _ = fmt.Fprintln(w, line)
+	}
 	if len(s.GetBoards()) > 0 {
 		_, _ = fmt.Fprintln(w)
 		if err := a.console.Out.Print(render.View{Table: cli.BoardTable(s.GetBoards())}); err != nil {

@@ -52,6 +52,7 @@ type serveFlags struct {
 	traceFile string
 	minFree   uint64 // MiB
 	hooks     string // directory
+	given     func(flag string) bool
 }
 
 func (a *app) serveCommand() *cobra.Command {
@@ -91,6 +92,7 @@ raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
 
 func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	cfg := &f.cfg
+	f.given = fs.Changed
 	fs.StringVar(&cfg.Name, "node-name", "", "the name of this node (default: the one in --data-dir, or else the host name)")
 	fs.StringVar(&cfg.DataDir, "data-dir", "/var/lib/raftboard", "keep the log and the snapshots in this directory")
 	fs.StringVar(&cfg.LogStore, "log-store", "", "keep the log as wal or boltdb (default: as found in --data-dir, or else wal)")
@@ -107,6 +109,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "name the cluster, and refuse nodes that give another name")
 	declareMaxFeatureLevel(fs, cfg)
 	declareMemory(fs, cfg)
+	declareBackups(fs, &cfg.Backups)
 	fs.StringVar(&cfg.Auth, "auth", transport.AuthToken, "how callers prove who they are: token needs a token or certificate, and off believes their --as")
 	fs.StringVar(&cfg.TLS.Cert, "tls-cert", "", "serve TLS with this certificate; the three TLS files are reloaded when they change")
 	fs.StringVar(&cfg.TLS.Key, "tls-key", "", "the private key file of --tls-cert")
@@ -176,7 +179,7 @@ func (f *serveFlags) finish() error {
 		f.cfg.Name = cmp.Or(node.StoredName(f.cfg.DataDir), strings.ToLower(host))
 	}
 	f.cfg.MinFree = f.minFree << 20
-	return nil
+	return f.scheduleBackups(false)
 }
 
 // openTrace makes the node write down what it applies, if that is asked for. What cannot be

@@ -1,0 +1,97 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"raftboard/internal/platform"
+	"raftboard/node"
+	"raftboard/transport/internal/backups"
+	"raftboard/transport/internal/service"
+)
+
+const (
+	maxBackupsKept = 10_000          // every backup reads the header of each
+	backupStopWait = 2 * time.Second // a backup directory that hangs must not keep the node from stopping
+)
+
+// Backups is the schedule by which a node takes backups. Its zero value takes none.
+type Backups struct {
+	Every time.Duration // 0: no backups
+	Keep  int           // how many files the node keeps
+	Dir   string        // "" is the folder backups in the data directory
+}
+
+func (b Backups) validate() error {
+	switch {
+	case b.Every == 0:
+	case b.Every < time.Second: // the names of the files count seconds
+		return &ConfigError{Setting: "backup-every", Problem: fmt.Sprintf("%v is less than a second", b.Every),
+			Hint: "give a duration such as 6h, or 0 to take no backups"}
+	case b.Keep < 1 || b.Keep > maxBackupsKept:
+		return &ConfigError{Setting: "backup-keep", Problem: fmt.Sprintf("a node keeps from 1 to %d backups, not %d", maxBackupsKept, b.Keep),
+			Hint: "give a number such as 8; --backup-every 0 turns backups off"}
+	}
+	return nil
+}
+
+// prepareBackups returns nil if the node takes no backups. The data directory must be open.
+func (c *Config) prepareBackups() (*backups.Schedule, error) {
+	if c.Backups.Every == 0 {
+		return nil, nil
+	}
+	dir, err := filepath.Abs(cmp.Or(c.Backups.Dir, filepath.Join(c.DataDir, node.BackupsDir)))
+	if err == nil {
+		err = backups.Prepare(dir)
+	}
+	if err == nil && c.Backups.Dir == "" { // the node's own user must be able to start after root has run it
+		err = platform.GiveToDirectoryOwner(c.DataDir, node.BackupsDir)
+	}
+	if err != nil {
+		return nil, &ConfigError{Setting: "backup-dir", Problem: "backups cannot be written: " + err.Error(),
+			Hint: "give a directory that the node's user may write, and under systemd list it in ReadWritePaths; --backup-every 0 turns backups off"}
+	}
+	return &backups.Schedule{Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups")}, nil
+}
+
+// takeBackups runs the schedule until the server stops.
+func (s *Server) takeBackups(n *node.Node) {
+	if s.monitor.Backups == nil {
+		return
+	}
+	identity, ended := s.dir.Identity(), make(chan struct{})
+	go func() {
+		defer close(ended)
+		s.monitor.Backups.Run(s.ctx, backupSource{n, s.service}, identity.NodeName, identity.ClusterID)
+	}()
+	<-s.ctx.Done()
+	select {
+	case <-ended:
+	case <-time.After(backupStopWait):
+		s.cfg.Logger.Warn("the backup directory does not respond, so the node stops without waiting for it")
+	}
+}
+
+// backupSource shows a node to its schedule.
+type backupSource struct {
+	*node.Node
+	service *service.Service
+}
+
+func (b backupSource) CatchUp(ctx context.Context) error {
+	if _, refused := b.service.BackupView(ctx, b.Node, false); refused != nil {
+		return errors.New(refused.Message)
+	}
+	return nil
+}
+
+func (b backupSource) StateBytes() uint64 { return b.View().StateBytes() }
+
+func (b backupSource) RequiredSpace() uint64 {
+	_, required, _ := b.Space()
+	return required
+}

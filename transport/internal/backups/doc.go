@@ -1,0 +1,6 @@
+// Package backups takes the scheduled backups of one node, checks them, and removes the old ones.
+//
+// The directory is the only record. A file's name says when it was taken, and by which node of which cluster, so the
+// schedule survives a restart and nodes can share a directory. The Raft index in a file's header says which file is
+// the newest, because a clock can be wrong.
+package backups

@@ -1,0 +1,146 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/fsm"
+	boardpb "raftboard/fsm/pb"
+)
+
+const (
+	namePrefix = "raftboard-"
+	timeLayout = "20060102T150405Z"
+	// damagedSuffix takes a file out of the schedule, and out of the *.snap that people copy and restore.
+	damagedSuffix = ".damaged"
+)
+
+// file is one backup of this node.
+type file struct {
+	name  string
+	taken time.Time
+	index uint64 // of the last Raft entry that it holds
+	bytes uint64
+}
+
+// owner is the part of a name that tells this node's files from all others.
+func owner(node, clusterID string) string {
+	// The ID of a recovered cluster begins like that of the cluster that it replaces, whose backups must stay.
+	const uuidLength = 36
+	if len(clusterID) != uuidLength {
+		clusterID = fmt.Sprintf("%x", sha256.Sum256([]byte(clusterID)))
+	}
+	return node + "-" + clusterID[:8]
+}
+
+func (s *Schedule) nameAt(t time.Time) string {
+	return namePrefix + t.UTC().Format(timeLayout) + "-" + s.owner + ".snap"
+}
+
+func (s *Schedule) path(name string) string { return filepath.Join(s.Dir, name) }
+
+// tempPath is the same for every backup of this node, so crashes leave one file at most.
+func (s *Schedule) tempPath() string { return s.path(namePrefix + s.owner + ".tmp") }
+
+// list returns this node's backups, the newest first. It reads only their headers.
+func (s *Schedule) list(ctx context.Context) ([]file, error) {
+	entries, err := os.ReadDir(s.Dir)
+	if err != nil {
+		return nil, err
+	}
+	var files []file
+	for _, entry := range entries {
+		stamp, _, _ := strings.Cut(strings.TrimPrefix(entry.Name(), namePrefix), "-")
+		taken, err := time.Parse(timeLayout, stamp)
+		if err != nil || entry.Name() != s.nameAt(taken) || !entry.Type().IsRegular() {
+			continue
+		}
+		info, err := entry.Info()
+		if err != nil {
+			continue // somebody has just removed it
+		}
+		if header := s.examine(ctx, entry.Name(), fsm.ReadSnapshotHeader); header != nil {
+			files = append(files, file{name: entry.Name(), taken: taken, index: header.Applied, bytes: uint64(info.Size())})
+		}
+	}
+	slices.SortFunc(files, func(a, b file) int { return cmp.Or(cmp.Compare(b.index, a.index), b.taken.Compare(a.taken)) })
+	return files, ctx.Err()
+}
+
+type parser func(io.Reader) (*boardpb.SnapshotHeader, error)
+
+// examine returns nil for a file that does not count as a backup, and logs why. It sets a damaged file aside.
+func (s *Schedule) examine(ctx context.Context, name string, parse parser) *boardpb.SnapshotHeader {
+	path := s.path(name)
+	header, err := read(ctx, path, parse)
+	var unreadable *fs.PathError
+	switch {
+	case err == nil:
+		return header
+	case ctx.Err() != nil:
+	case errors.As(err, &unreadable), errors.Is(err, fsm.ErrNewer): // the file may well be whole
+		s.Logger.Warn("a backup cannot be read, so it does not count", "file", path, "error", err)
+	default:
+		s.failures.Add(1)
+		s.Logger.Error("a backup is damaged, so it does not count", "file", path, "error", errors.Join(err, os.Rename(path, path+damagedSuffix)),
+			"hint", "check the disk, and then delete the file, whose name now ends in "+damagedSuffix)
+	}
+	return nil
+}
+
+func read(ctx context.Context, path string, parse parser) (*boardpb.SnapshotHeader, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	return parse(stoppableReader{ctx, f})
+}
+
+type stoppableReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (r stoppableReader) Read(b []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.r.Read(b)
+}
+
+// prune removes the files beyond the retention. A verified backup that is newer than all of them takes one place.
+// It returns how many of them remain.
+func (s *Schedule) prune(older []file) (remain int, err error) {
+	remain = len(older)
+	for _, f := range older[min(s.Keep-1, len(older)):] {
+		if failed := os.Remove(s.path(f.name)); failed != nil && !errors.Is(failed, fs.ErrNotExist) {
+			err = failed
+			continue
+		}
+		remain--
+	}
+	return remain, err
+}
+
+// Prepare makes the directory, and proves that this process can write there.
+func Prepare(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	probe, err := os.CreateTemp(dir, namePrefix+"*.tmp")
+	if err != nil {
+		return err
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}

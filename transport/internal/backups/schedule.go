@@ -1,0 +1,207 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"raftboard/fsm"
+	"raftboard/internal/concurrent"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	lookEvery    = time.Minute      // how often a waiting schedule looks at the wall clock and at its newest file
+	firstRetry   = 5 * time.Second  // the pause doubles with each failure to write
+	longestRetry = 5 * time.Minute  // of those pauses
+	startGrace   = time.Minute      // a node that has just started may lack a majority for this long without a warning
+	overdueAfter = 15 * time.Minute // a backup that takes longer is reported, because its disk may hang
+)
+
+// Source is the node whose state is backed up.
+type Source interface {
+	// CatchUp waits until the node has every write that was acknowledged before the call.
+	CatchUp(ctx context.Context) error
+	WriteSnapshot(w io.Writer) error
+	StateBytes() uint64
+	// RequiredSpace is the free space below which the node refuses writes.
+	RequiredSpace() uint64
+	Wall() time.Time
+}
+
+// Schedule takes the backups of one node. Set the exported fields before the first call.
+type Schedule struct {
+	Every  time.Duration
+	Keep   int // at least 1
+	Dir    string
+	Logger hclog.Logger
+
+	owner    string
+	failures atomic.Uint64
+
+	mu        sync.Mutex // only Run changes the fields below, and it never holds the lock while it uses the disk
+	newest    file       // verified; without a name if there is none
+	files     int
+	failure   string
+	busySince time.Time // zero while it waits
+}
+
+// State describes the backups for the status. It is nil if there is no schedule.
+func (s *Schedule) State() *wirepb.BackupState {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	state := &wirepb.BackupState{EveryMs: s.Every.Milliseconds(), Keep: uint32(s.Keep), Directory: s.Dir, Files: uint32(s.files), Failure: s.failure}
+	if s.newest.name != "" {
+		state.NewestFile, state.NewestWallMs, state.NewestBytes = s.newest.name, s.newest.taken.UnixMilli(), s.newest.bytes
+	}
+	if busy := time.Since(s.busySince); !s.busySince.IsZero() && busy > overdueAfter {
+		state.Failure = fmt.Sprintf("it is overdue, and has not finished after %d minutes: check that the volume of %s responds",
+			busy/time.Minute, s.Dir)
+	}
+	return state
+}
+
+// Failures counts the attempts that failed and the files that were found damaged.
+func (s *Schedule) Failures() uint64 {
+	if s == nil {
+		return 0
+	}
+	return s.failures.Load()
+}
+
+func (s *Schedule) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+}
+
+// Run takes backups until ctx ends.
+func (s *Schedule) Run(ctx context.Context, src Source, nodeName, clusterID string) {
+	s.owner = owner(nodeName, clusterID)
+	started := time.Now()
+	s.findNewest(ctx, src)
+	for s.awaitDue(ctx, src) {
+		for pause := firstRetry; s.awaitMajority(ctx, src, started); pause = min(2*pause, longestRetry) {
+			err := s.take(ctx, src)
+			if err == nil || ctx.Err() != nil {
+				break
+			}
+			if !errors.Is(err, errNoRoom) {
+				err = fmt.Errorf("%w; check the volume and the permissions of %s, or choose another --backup-dir", err, s.Dir)
+			}
+			s.failed(err)
+			_ = concurrent.Sleep(ctx, min(pause, s.Every))
+		}
+	}
+}
+
+// busy notes that the schedule uses the disk, until done is called.
+func (s *Schedule) busy() (done func()) {
+	s.update(func() { s.busySince = time.Now() })
+	return func() { s.update(func() { s.busySince = time.Time{} }) }
+}
+
+// findNewest looks for the newest file that is whole, from which the schedule then counts.
+func (s *Schedule) findNewest(ctx context.Context, src Source) {
+	defer s.busy()()
+	_ = os.Remove(s.tempPath()) // a crash left it; the next backup reports it if it stays
+	files, _ := s.list(ctx)     // the next backup, which is then due, reports a fault of the directory
+	for len(files) > 0 && s.examine(ctx, files[0].name, fsm.VerifySnapshot) == nil {
+		files = files[1:]
+	}
+	switch {
+	case len(files) == 0:
+		s.update(func() { s.newest, s.files = file{}, 0 })
+	case files[0].taken.After(src.Wall()):
+		s.Logger.Warn("the newest backup is dated in the future, so this node takes another", "file", s.path(files[0].name),
+			"hint", "check the clock with timedatectl")
+		s.update(func() { s.newest, s.files = file{}, len(files) })
+	default:
+		s.retain(files[0], files[1:]) // a lower retention makes room even if no new backup fits
+	}
+}
+
+// awaitDue returns when the next backup is due, or false when ctx ends. It follows both clocks, because the wall clock
+// can jump back, and the monotonic clock stands still while the machine sleeps.
+func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
+	latest := time.Now().Add(s.Every - src.Wall().Sub(s.newest.taken))
+	for s.newest.name != "" {
+		age := src.Wall().Sub(s.newest.taken)
+		left := min(s.Every-age, time.Until(latest))
+		if age < 0 || left <= 0 || concurrent.Sleep(ctx, min(left, lookEvery)) != nil {
+			break
+		}
+		done := s.busy()
+		_, err := os.Stat(s.path(s.newest.name))
+		done()
+		if errors.Is(err, fs.ErrNotExist) {
+			s.findNewest(ctx, src)
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// awaitMajority returns when the node has every acknowledged write, or false when ctx ends.
+func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.Time) bool {
+	before := s.failure
+	for ctx.Err() == nil {
+		err := src.CatchUp(ctx)
+		if err == nil {
+			s.update(func() { s.failure = before }) // the warning must not outlast the outage
+			return true
+		}
+		if ctx.Err() == nil && time.Since(started) > startGrace {
+			s.failed(fmt.Errorf("%w; the node keeps trying, so bring a majority of the nodes back", err))
+		}
+		_ = concurrent.Sleep(ctx, min(firstRetry, s.Every))
+	}
+	return false
+}
+
+func (s *Schedule) take(ctx context.Context, src Source) error {
+	defer s.busy()()
+	began := time.Now()
+	made, err := s.write(ctx, src, src.Wall().Truncate(time.Second))
+	if err != nil {
+		return err
+	}
+	s.Logger.Info("took a backup", "file", s.path(made.name), "bytes", made.bytes, "index", made.index, "took", time.Since(began).Round(time.Millisecond).String())
+	files, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	s.retain(made, slices.DeleteFunc(files, func(f file) bool { return f.name == made.name }))
+	return nil
+}
+
+// retain makes a verified file the newest, and removes what it replaces.
+func (s *Schedule) retain(newest file, older []file) {
+	remain, err := s.prune(older)
+	s.update(func() { s.newest, s.files, s.failure = newest, remain+1, "" })
+	if err != nil {
+		s.failed(fmt.Errorf("its file is whole, but an old one cannot be removed: %w; delete that one yourself", err))
+	}
+}
+
+// failed counts every failure, but logs only one that differs from the last.
+func (s *Schedule) failed(err error) {
+	s.failures.Add(1)
+	text := strings.ReplaceAll(err.Error(), "\n", "; ")
+	if text != s.failure {
+		s.Logger.Error("a backup failed", "error", text)
+	}
+	s.update(func() { s.failure = text })
+}

@@ -1,0 +1,101 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"raftboard/fsm"
+	"raftboard/internal/platform"
+	"raftboard/internal/units"
+)
+
+// stepBytes are written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log
+// would wait for all of it.
+const stepBytes = 4 << 20
+
+// errNoRoom marks a failure whose text has its own next step.
+var errNoRoom = errors.New("there is no room for it") // constant: a sentinel
+
+// write stores the node's state. The file gets its name only after it has been synced and read back.
+func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file, error) {
+	if err := os.MkdirAll(s.Dir, 0o700); err != nil { // somebody may have removed it to make room
+		return file{}, err
+	}
+	temp := s.tempPath()
+	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return file{}, err
+	}
+	if err := s.checkRoom(src, src.StateBytes()); err != nil {
+		return file{}, err
+	}
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return file{}, err
+	}
+	defer func() { _ = os.Remove(temp) }() // after the rename there is none, and the next backup tries again
+	w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, stepBytes) }}
+	err = src.WriteSnapshot(w)
+	if err == nil {
+		err = errors.Join(platform.Inherit(f, s.path(s.nameAt(taken))), f.Sync())
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
+		return file{}, err
+	}
+	header, err := read(ctx, temp, fsm.VerifySnapshot)
+	if err != nil {
+		return file{}, fmt.Errorf("the new file did not pass its check: %w", err)
+	}
+	made := file{name: s.nameAt(taken), taken: taken, index: header.Applied, bytes: w.written}
+	if err := os.Rename(temp, s.path(made.name)); err != nil {
+		return file{}, err
+	}
+	dir, err := os.Open(s.Dir)
+	if err != nil {
+		return file{}, err
+	}
+	return made, errors.Join(dir.Sync(), dir.Close())
+}
+
+// checkRoom refuses to write bytes that would bring the node near the point where it refuses writes. It assumes that
+// the directory shares the node's space, because volumes that look separate may draw on one pool.
+func (s *Schedule) checkRoom(src Source, bytes uint64) error {
+	free, err := platform.DiskFree(s.Dir)
+	if err != nil {
+		return fmt.Errorf("the free space of %s cannot be measured: %w", s.Dir, err)
+	}
+	// The log may grow by the quarter, and Raft may be writing a snapshot of its own.
+	required := src.RequiredSpace()
+	if needed := bytes + required + required/4 + src.StateBytes(); free < needed {
+		return fmt.Errorf("%w: %s are free in %s, and it takes %s to leave the node room for writes; "+
+			"free space there, lower --backup-keep, or choose a --backup-dir on a larger volume", errNoRoom, units.Size(free), s.Dir, units.Size(needed))
+	}
+	return nil
+}
+
+// steadyWriter writes a file in steps. It checks the room after each, because the size of a backup is only
+// estimated, and others may be writing to the volume too.
+type steadyWriter struct {
+	ctx             context.Context
+	file            *os.File
+	checkRoom       func() error
+	written, synced uint64
+}
+
+func (w *steadyWriter) Write(b []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
+	}
+	if w.written-w.synced >= stepBytes {
+		w.synced = w.written
+		if err := errors.Join(w.file.Sync(), w.checkRoom()); err != nil {
+			return 0, err
+		}
+	}
+	n, err := w.file.Write(b)
+	w.written += uint64(n)
+	return n, err
+}
