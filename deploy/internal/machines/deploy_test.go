@@ -10,7 +10,7 @@ import (
 	"raftboard/deploy/internal/machines"
 )
 
-const page = "docs/deploy.md"
+const page = machines.OwnAuthorityPage
 
 func contains(t *testing.T, output, want string) {
 	t.Helper()
@@ -29,9 +29,9 @@ func refuses(t *testing.T, m *machines.Machine, script, want string) string {
 	return output
 }
 
-func TestTheDeployPageGivesThreeSecuredNodes(t *testing.T) {
+func TestYourOwnAuthorityGivesThreeSecuredNodes(t *testing.T) {
 	t.Parallel()
-	n := machines.SecuredCluster(t)
+	n := machines.OwnAuthorityCluster(t)
 	workstation := n.On("workstation")
 	contains(t, workstation.Follow(page, "4. Use the cluster"), `"principal":"worker-1"`)
 	contains(t, workstation.Run("curl --fail --cacert certs/ca.crt https://n1:8972/ui/"), "<html")
@@ -64,7 +64,7 @@ func TestNodesOnTheirHostNamesFindAPeerThatResolvesLateAndMoves(t *testing.T) {
 	workstation.Follow(page, "4. Use the cluster")
 	refuses(t, workstation, "curl n1:8973/livez", "(7)") // the admin port stays on loopback
 
-	late.Run("kill $(<pid); while kill -0 $(<pid); do sleep 0.1; done")
+	late.Run(stop)
 	late.ChangeAddress()
 	late.Run(start)
 	workstation.Eventually("raftboard status --check")
@@ -88,11 +88,11 @@ func TestALoneNodeOnAWildcardTakesMembersOnlyOnceItAdvertises(t *testing.T) {
 	t.Parallel()
 	n := machines.New(t, "n1", "n2")
 	restartWith := func(name, settings string) {
-		n.On(name).Run(`printf 'RAFTBOARD_%s\n' UNSAFE_NO_AUTH_ON_NETWORK=true GRPC_ADDR=0.0.0.0:8970 RAFT_ADDR=0.0.0.0:8971 ` +
+		n.On(name).Run(`printf 'RAFTBOARD_%s\n' AUTH=off UNSAFE_NO_AUTH_ON_NETWORK=true GRPC_ADDR=0.0.0.0:8970 RAFT_ADDR=0.0.0.0:8971 ` +
 			settings + " >>/etc/raftboard/raftboard.env; systemctl restart raftboard")
 	}
-	restartWith("n1", "")
-	restartWith("n2", "BOOTSTRAP_EXPECT=0 JOIN=n1:8970 ADVERTISE=n2")
+	restartWith("n1", "BOOTSTRAP_EXPECT=1")
+	restartWith("n2", "JOIN=n1:8970 ADVERTISE=n2")
 	n.On("n2").Eventually("curl --silent localhost:8973/readyz | grep 'restart n1 with --advertise'")
 	restartWith("n1", "ADVERTISE=n1")
 	n.On("n2").Eventually("curl --fail localhost:8973/readyz")

@@ -9,9 +9,16 @@ import (
 	"raftboard/deploy/internal/machines"
 )
 
+// loneNode returns a machine whose service is a cluster of one without credentials.
+func loneNode(t *testing.T) *machines.Machine {
+	m := machines.New(t, "n1").On("n1")
+	m.Run(`printf 'RAFTBOARD_%s\n' AUTH=off BOOTSTRAP_EXPECT=1 >>/etc/raftboard/raftboard.env`)
+	return m
+}
+
 func TestANodeStartsAfterRootWorkedOnItsFiles(t *testing.T) {
 	t.Parallel()
-	m := machines.New(t, "n1").On("n1")
+	m := loneNode(t)
 	m.Run(`systemctl start raftboard`)
 	m.Eventually(`raftboard append facts/hello '"world"'`)
 	m.Run(`systemctl stop raftboard; cd /var/lib/raftboard; rm LOCK; chmod 640 identity.json
@@ -38,7 +45,7 @@ func TestCertificatesThatRootIssuesStayReadableForTheNode(t *testing.T) {
 
 func TestANodeOnANewVolumeKeepsItsNameAndAnswersAUserWithoutOne(t *testing.T) {
 	t.Parallel()
-	m := machines.New(t, "n1").On("n1")
+	m := loneNode(t)
 	m.Run(`install -d -o raftboard /var/lib/raftboard; mkdir -m 700 /var/lib/raftboard/lost+found
 		hostname First-Name; systemctl start raftboard; hostname second-name; systemctl restart raftboard`)
 	m.Eventually("setpriv --reuid 54321 raftboard status --check")

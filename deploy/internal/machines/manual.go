@@ -51,19 +51,3 @@ func (m *Machine) Follow(page, heading string) string {
 	m.network.t.Helper()
 	return m.Run(strings.Join(Blocks(m.network.t, page, heading), ""))
 }
-
-// SecuredCluster follows docs/deploy.md, and returns when the nodes n1, n2 and n3 are healthy. On the fourth machine,
-// workstation, the directory certs holds the authority, and raftboard commands run with an operator's token.
-func SecuredCluster(t T) *Network {
-	t.Helper()
-	const page = "docs/deploy.md"
-	n := New(t, "workstation", "n1", "n2", "n3")
-	workstation := n.On("workstation")
-	workstation.Follow(page, "1. Issue certificates")
-	for _, name := range []string{"n1", "n2", "n3"} {
-		n.On(name).Follow(page, "2. Start the nodes")
-	}
-	workstation.Follow(page, "3. Create the first token")
-	workstation.Eventually("raftboard status --check")
-	return n
-}

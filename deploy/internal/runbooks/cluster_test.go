@@ -10,8 +10,6 @@ import (
 	"raftboard/deploy/internal/machines"
 )
 
-const deployPage = "docs/deploy.md"
-
 var nodes = []string{"n1", "n2", "n3"}
 
 // cluster is three nodes with data, a worker's token, and the runbook under test. Commands run on the workstation.
@@ -23,14 +21,20 @@ type cluster struct {
 	facts int // how many were appended
 }
 
-func start(t *testing.T, page string) *cluster {
+// start follows docs/deploy.md with the package. Each setting is a line of every node's raftboard.env.
+func start(t *testing.T, page string, settings ...string) *cluster {
 	t.Parallel()
-	return fill(t, machines.SecuredCluster(t), page)
+	return fill(t, machines.SecuredCluster(t, settings...), page)
+}
+
+func fillWithOwnAuthority(t *testing.T, n *machines.Network, page string) *cluster {
+	n.On("workstation").Run("unset ${!RAFTBOARD_*}") // whoever is paged opens a new terminal
+	n.On("workstation").Follow(machines.OwnAuthorityPage, "In a new terminal")
+	return fill(t, n, page)
 }
 
 func fill(t *testing.T, n *machines.Network, page string) *cluster {
 	c := &cluster{Network: n, Machine: n.On("workstation"), t: t, page: page}
-	c.Run("unset ${!RAFTBOARD_*}") // whoever is paged opens a new terminal
 	c.Follow("docs/operate.md", "Before you start")
 	c.Eventually(`raftboard token create worker > worker.token`)
 	c.wantData(nodes...)
@@ -78,12 +82,4 @@ func (c *cluster) replaceMachines(names ...string) {
 		c.On(name).Destroy()
 		c.Add(name)
 	}
-}
-
-func deploy(n *machines.Network) {
-	n.On("workstation").Follow(deployPage, "1. Issue certificates")
-	for _, node := range nodes {
-		n.On(node).Follow(deployPage, "2. Start the nodes")
-	}
-	n.On("workstation").Follow(deployPage, "3. Create the first token")
 }

@@ -22,13 +22,13 @@ func TestLostMajority(t *testing.T) {
 	c.On("n3").Run("systemctl stop raftboard")
 	c.wantRefusal("ssh n3 raftboard recover --yes", "the majority may not be lost")
 	c.Eventually(claim + " > missed-generation")
-	c.On("n1").Run("systemctl kill -s KILL raftboard")
+	c.On("n1").Run("systemctl kill -s KILL raftboard; systemctl stop raftboard")
 	c.replaceMachines("n2")
 
 	c.wantText(c.follow("1. Look at the survivor"), "voters n1,n2,n3")
 	c.wantRefusal("ssh n3 raftboard recover", "NODE n3")
 	c.follow("2. Recover it")
-	c.On("n3").Run(`test -d /var/lib/raftboard/before-recovery-*/raft; test -z "$(find /var/lib/raftboard ! -user raftboard)"`)
+	c.On("n3").Run(`cd /var/lib/raftboard; test -d before-recovery-*/raft -a -e tls/ca.key -a -d backups; cd; test -z "$(find /var/lib/raftboard ! -user raftboard)"`)
 	c.wantData("n3")
 	c.Eventually("test $(" + claim + ") -gt $(<missed-generation)")
 	c.wantRefusal("raftboard append facts/stale 1 --incarnation $incarnation", "reset")
@@ -62,8 +62,8 @@ func upgradeAndReturn(t *testing.T, released string) {
 	for _, node := range nodes {
 		n.On(node).Run("install " + released + " /usr/bin/raftboard")
 	}
-	deploy(n)
-	c := fill(t, n, "docs/upgrade.md")
+	n.DeployWithOwnAuthority()
+	c := fillWithOwnAuthority(t, n, "docs/upgrade.md")
 	// The machines have the rest of the real package already.
 	c.WriteFile("deb/DEBIAN/control", "Package: raftboard\nVersion: 2\nArchitecture: all\nMaintainer: test\nDescription: the new binary\n")
 	c.Run("install -D /usr/bin/raftboard deb/usr/bin/raftboard; dpkg-deb -Znone --build deb raftboard.deb")
@@ -82,39 +82,37 @@ func upgradeAndReturn(t *testing.T, released string) {
 	want(released, level)
 	c.follow("2. Install the new version", "3. Raise the feature level")
 	want("/usr/bin/raftboard", fmt.Sprint(boardpb.MaxLevel))
-}
 
-func TestBackupAndRestore(t *testing.T) {
-	c := start(t, "docs/backup.md")
-	c.follow("Take backups")
-	const asBackup = `curl -s -w '%{http_code}' --cacert certs/ca.crt -H "Authorization: Bearer $(<backup.token)" `
-	c.wantText(c.Run(asBackup+"https://n1:8972/v1/tokens"), `"admin"`)
-	c.wantText(c.Run(asBackup+"-X DELETE https://n1:8972/v1/tokens/aaaaaaaa"), "forbidden")
-	c.Eventually("raftboard append facts/count 999")
-	c.follow("Choose a backup", "Restore into the same cluster")
-	c.wantData(nodes...)
-
-	c.replaceMachines(nodes...)
-	c.Run("rm -r certs admin.token; unset ${!RAFTBOARD_*}")
-	deploy(c.Network)
-	c.wantText(c.Run("raftboard snapshot restore $backup --new-cluster --dry-run"), "--with-credentials")
-	c.follow("Choose a backup", "Restore into a new cluster")
-	c.facts = 1
-	c.wantData(nodes...)
+	c.wantRefusal("raftboard invite --node", "--init")
+	c.follow("Let the nodes manage their certificates")
+	c.Run(`for node in n1 n2 n3; do
+		openssl s_client -connect $node:8972 </dev/null | openssl x509 | diff - <(ssh $node openssl x509 -in /var/lib/raftboard/tls/node.crt)
+	done`)
+	c.Add("n4")
+	c.Follow("docs/nodes.md", "Add a node")
+	c.Eventually("raftboard status | grep 'healthy.*4/4 voters'")
+	c.wantData("n4", "n1")
 }
 
 func TestReplaceANode(t *testing.T) {
 	c := start(t, "docs/replace-node.md")
-	c.On("n2").Run("systemctl stop raftboard; truncate -s 100 /var/lib/raftboard/raft/wal/*")
-	c.wantData("n1")
-	c.follow("1. Remove the old node", "2a. If the machine still works", "3. Wait for its vote")
+	// The first node kept its setting, lost its data, and has founded another cluster.
+	c.On("n1").Run(`systemctl stop raftboard; rm -r /var/lib/raftboard/*
+		echo RAFTBOARD_INIT=true >>/etc/raftboard/raftboard.env; systemctl start raftboard`)
 	c.wantData("n2")
-
-	c.replaceMachines("n2")
+	c.follow("1. Remove the old node", "2a. If the machine still works", "3. Join with a new string")
 	c.wantData("n1")
-	c.follow("1. Remove the old node", "2b. If the machine is new", "3. Wait for its vote")
-	c.On("n1").Destroy()
-	c.wantData("n2", "n3")
+
+	c.replaceMachines("n1")
+	c.wantData("n2")
+	c.follow("1. Remove the old node", "3. Join with a new string")
+	c.On("n2").Destroy()
+	c.wantData("n1", "n3")
+
+	c.Run("raftboard logout")
+	c.Follow("docs/operate.md", "If no token works")
+	c.wantText(c.Eventually("raftboard token whoami"), "ann")
+	c.WantNoStringInLogs()
 }
 
 func TestFullDisk(t *testing.T) {
@@ -129,17 +127,40 @@ func TestFullDisk(t *testing.T) {
 		c.wantData("n1", "n3")
 		c.wantText(c.follow("1. See what uses the space"), "100%")
 	}
+	n2.Eventually("ls /var/lib/raftboard/backups/*.snap")
 	fillDisk()
-	n2.Run("rm /mnt/small/junk")
+	n2.Run("mv /mnt/small/junk /mnt/small/raftboard/backups/raftboard-20000101T000000Z-n2-00000000.snap")
 	c.follow("2a. Make room", "3. Wait for the node")
+	n2.Run("rm /mnt/large/backups/raftboard-2000*.snap; ls /var/lib/raftboard/backups/*.snap")
 	fillDisk()
 	c.follow("2b. Or move to a larger volume", "3. Wait for the node")
 	c.On("n1").Destroy()
 	c.wantData("n2", "n3")
 }
 
-func TestRotateCertificates(t *testing.T) {
+func TestReplaceTheAuthority(t *testing.T) {
 	c := start(t, "docs/rotate-certificates.md")
+	c.Run("scp n1:/var/lib/raftboard/tls/* .; cp ca.crt old-authority.crt")
+	const whoami = "curl -sS --fail https://n2:8972/v1/whoami --cacert "
+	const leaked = " --cert node.crt --key node.key"
+	c.Run(whoami + machines.ProfileAuthority + leaked)
+	for _, step := range []string{"1. Trust both authorities", "2. Switch to the new key", "3. Drop the old authority"} {
+		c.follow(step)
+		c.wantData(nodes...)
+		c.Run(whoami + machines.ProfileAuthority + ` --header "Authorization: Bearer $(<worker.token)"`)
+	}
+	c.wantRefusal(whoami+machines.ProfileAuthority+leaked, "curl: (")
+	c.wantRefusal(whoami+"old-authority.crt", "curl: (60)")
+	c.Run("test $(grep -c BEGIN " + machines.ProfileAuthority + ") = 1")
+
+	c.Add("n4")
+	c.Follow("docs/nodes.md", "Add a node")
+	c.wantData("n4")
+}
+
+func TestRunbooksWithYourOwnAuthority(t *testing.T) {
+	t.Parallel()
+	c := fillWithOwnAuthority(t, machines.OwnAuthorityCluster(t), machines.OwnAuthorityPage)
 	const renew = "Renew the nodes' certificates"
 	c.Run(strings.ReplaceAll(machines.Blocks(t, c.page, renew)[0], "8760h", "1h"))
 	c.Eventually("raftboard status 2>&1 | grep 'warning.*certificate'")
@@ -152,4 +173,15 @@ func TestRotateCertificates(t *testing.T) {
 	const whoami = "curl -sS --fail --cacert certs/ca.crt https://n2:8972/v1/whoami"
 	c.Run(whoami + " --cert certs/n1.crt --key certs/n1.key")
 	c.wantRefusal(whoami+" --cert certs-until-*/n1.crt --key certs-until-*/n1.key", "curl: (")
+
+	c.On("n2").Run("systemctl stop raftboard; truncate -s 100 /var/lib/raftboard/raft/wal/*")
+	c.wantData("n1")
+	c.follow("Free its name", "If the machine still works", "Wait for its vote")
+	c.wantData("n2")
+
+	c.replaceMachines("n2")
+	c.wantData("n1")
+	c.follow("Free its name", "If the machine is new", "Wait for its vote")
+	c.On("n1").Destroy()
+	c.wantData("n2", "n3")
 }
