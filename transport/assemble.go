@@ -87,7 +87,7 @@ func (s *Server) assembleAPI() (err error) {
 	reflection.Register(s.grpcServer)
 	if s.httpListener != nil {
 		s.http = &httpport.Port{Member: s.member, Auth: callers, Service: s.service, Watches: s.watches, Cluster: cluster,
-			Paces: paces, Wire: s.wire, Metrics: s.metrics, Logger: cfg.Logger, Hosts: cfg.httpHosts()}
+			Paces: paces, Wire: s.wire, Metrics: s.metrics, Logger: cfg.Logger, Hosts: cfg.httpHosts(), Proxies: cfg.HTTPHosts}
 	}
 	return nil
 }

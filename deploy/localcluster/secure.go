@@ -27,7 +27,7 @@ func (c *Cluster) secure() error {
 	}
 	c.CACert = at.Cert
 	for _, n := range c.Nodes {
-		pair, err := authority.Issue(certs.Request{Name: n.Name, Hosts: []string{"127.0.0.1"}, Nodes: true, TTL: certLife})
+		pair, err := authority.Issue(certs.Request{Name: n.Name, Hosts: []string{"127.0.0.1", "localhost"}, Nodes: true, TTL: certLife})
 		if err == nil {
 			_, err = pair.Write(dir, n.Name, false)
 		}

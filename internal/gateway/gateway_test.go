@@ -65,6 +65,15 @@ func TestForeignHostsAndOriginsAreRefusedWithAuthOff(t *testing.T) {
 			"Host: localhost:8972\r\nOrigin: http://localhost:3000": 403,
 			"Host: localhost:8972\r\nOrigin: null":                  403,
 			"Host: localhost:8972\r\nSec-Fetch-Site: cross-site":    403,
+
+			"Host: 127.0.0.1:8972\r\nOrigin: https://board.example:8443":       200,
+			"Host: board.example\r\nOrigin: http://BOARD.example:8080":         200,
+			"Host: 127.0.0.1:8972\r\nOrigin: https://board.example.other.test": 403,
+			"Host: 127.0.0.1:8972\r\nOrigin: https://sub.board.example":        403,
+			"Host: other.example\r\nOrigin: https://board.example":             403,
+			"Host: upstream": 403, // only TLS makes such a name safe
+
+			"Host: board.example\r\nOrigin: https://board.example:3000\r\nSec-Fetch-Site: same-site\r\nSec-Fetch-Dest: document": 403,
 		} {
 			for _, path := range []string{appendPath, "/mcp"} {
 				if got, body := exchange(t, c, 0, post(path, toolCall, headers)); got != want {

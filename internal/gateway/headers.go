@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -13,25 +14,44 @@ import (
 // checkOrigin keeps web pages away from the node, which matters most with authentication off. A page
 // either sends its own Origin, or points its own host name at the node (DNS rebinding).
 func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
-	if host := hostOf(r.Host); !g.node.IsOwnHost(host) && !arrivedAt(r, host) {
+	host := hostOf(r.Host)
+	own := g.node.IsOwnHost(host) || arrivedAt(r, host)
+	if !own && !g.namesUpstream(r, host) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Host",
 			Message: fmt.Sprintf("this node does not answer to the host name %+.100q", host),
 			Hint:    "use the node's own address; behind a proxy, start the node with --http-host NAME"}
 	}
+	site := r.Header.Get("Sec-Fetch-Site")
+	otherPage := site == "cross-site" || site == "same-site"
 	for _, origin := range r.Header["Origin"] {
 		// A proxy may end TLS, so a page of this node can be https while the request is not.
-		if !strings.EqualFold(origin, "https://"+r.Host) && (r.TLS != nil || !strings.EqualFold(origin, "http://"+r.Host)) {
+		same := own && (strings.EqualFold(origin, "https://"+r.Host) || r.TLS == nil && strings.EqualFold(origin, "http://"+r.Host))
+		if !same && (otherPage || !g.isProxyOrigin(origin)) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Origin",
 				Message: fmt.Sprintf("web pages of %+.100q may not call this node", origin),
-				Hint:    "call the node from a program, without an Origin header"}
+				Hint: "call the node from a program, without an Origin header; " +
+					"if that address is a proxy for this node, start the node with --http-host NAME"}
 		}
 	}
 	// A page that loads a URL as an image or a script sends no Origin. A person may still follow a link.
-	if site := r.Header.Get("Sec-Fetch-Site"); (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document" {
+	if otherPage && r.Header.Get("Sec-Fetch-Dest") != "document" {
 		return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Sec-Fetch-Site",
 			Message: "other web pages may not load anything from this node", Hint: "open the address directly"}
 	}
 	return nil
+}
+
+// isProxyOrigin accepts any port and both schemes, because the node cannot know how its proxy listens.
+func (g *gateway) isProxyOrigin(origin string) bool {
+	page, err := url.Parse(origin)
+	return err == nil && (page.Scheme == "https" || page.Scheme == "http") &&
+		slices.ContainsFunc(g.node.ProxyHosts(), func(name string) bool { return strings.EqualFold(name, page.Hostname()) })
+}
+
+// namesUpstream tells whether host may be a proxy's own name for the nodes, which nginx sends as Host by default.
+// Nobody can register a name without a dot, and TLS stops a browser that the local network has misled.
+func (g *gateway) namesUpstream(r *http.Request, host string) bool {
+	return r.TLS != nil && len(g.node.ProxyHosts()) > 0 && !strings.ContainsAny(host, ".:")
 }
 
 func hostOf(addr string) string { return strings.ToLower((&url.URL{Host: addr}).Hostname()) }

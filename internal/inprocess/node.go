@@ -21,6 +21,8 @@ type Node interface {
 	Version() string
 	// IsOwnHost tells whether callers may reach this node under a host name or IP address.
 	IsOwnHost(host string) bool
+	// ProxyHosts are the names under which the operator has said that a proxy serves this node.
+	ProxyHosts() []string
 	// Authenticate checks the credential of a request that came to the node's HTTP port.
 	// With authentication off, a caller that states no name is called defaultName.
 	Authenticate(r *http.Request, defaultName string) (Conn, *boardpb.Actor, *boardpb.Result)

@@ -122,6 +122,10 @@ func TestWhoIsLetInWhereAndByWhom(t *testing.T) {
 	}
 	old := n2.Dialling("n1")
 	old.MinVersion, old.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
+	cbc, older, oldStranger := old.Clone(), old.Clone(), stranger.Dialling("n1")
+	cbc.CipherSuites = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA}
+	older.MinVersion, older.MaxVersion = tls.VersionTLS10, tls.VersionTLS11
+	oldStranger.MinVersion, oldStranger.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 	for _, c := range []struct {
 		who    string
 		caller *tls.Config
@@ -139,6 +143,11 @@ func TestWhoIsLetInWhereAndByWhom(t *testing.T) {
 		{"a node that is dialled by another name", n2.Dialling("n3"), n1.NodePort(), "not n3"},
 		{"a node of another authority that is dialled", n2.Dialling("n9"), stranger.NodePort(), "unknown authority"},
 		{"TLS 1.2", old, n1.ClientPort(), "protocol version"},
+		{"TLS 1.2 on the port for nodes", old, n1.NodePort(), "protocol version"},
+		{"TLS 1.2 from a proxy", old, n1.ProxiedPort(), ""},
+		{"TLS 1.2 without authenticated encryption", cbc, n1.ProxiedPort(), "handshake failure"},
+		{"TLS 1.2 with another authority's certificate", oldStranger, n1.ProxiedPort(), "bad certificate"},
+		{"TLS 1.1 from a proxy", older, n1.ProxiedPort(), "protocol version"},
 	} {
 		called, answered := meet(t, c.caller, c.port)
 		if c.wrong == "" && (called != nil || answered != nil) {

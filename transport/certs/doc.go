@@ -12,6 +12,7 @@
 // client port and nothing else. So whoever issues certificates decides who may be a node.
 //
 //	port for clients   a certificate is optional, and checked if there is one     ClientPort
+//	behind a proxy     the same, and TLS 1.2 is accepted besides 1.3              ProxiedPort
 //	port for nodes     a node's certificate, or no word of ours                   NodePort
 //	dialling           the other shows one for the name that was dialled          Dialling
 //

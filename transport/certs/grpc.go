@@ -89,7 +89,7 @@ type server struct {
 func Server(files *Files, failed func(from net.Addr, err error)) credentials.TransportCredentials {
 	s := &server{TransportCredentials: insecure.NewCredentials(), files: files, failed: failed}
 	if files != nil {
-		s.TransportCredentials = credentials.NewTLS(files.ClientPort())
+		s.TransportCredentials = credentials.NewTLS(files.ProxiedPort())
 	}
 	return s
 }

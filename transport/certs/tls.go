@@ -15,6 +15,19 @@ func (f *Files) ClientPort() *tls.Config {
 	})
 }
 
+// ProxiedPort is ClientPort for a port that may have a proxy in front of it. It also accepts TLS 1.2, because nginx
+// before 1.23.4 offers no more by default, but only with suites that have forward secrecy and authenticated encryption.
+func (f *Files) ProxiedPort() *tls.Config {
+	config := f.ClientPort()
+	config.MinVersion = tls.VersionTLS12
+	config.CipherSuites = []uint16{
+		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+		tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+		tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+	}
+	return config
+}
+
 // NodePort is for a port where only nodes are answered.
 func (f *Files) NodePort() *tls.Config {
 	return f.port(tls.RequireAnyClientCert, (*set).verifyNode)

@@ -38,7 +38,7 @@ func openAPI(version string, groups []group) ([]byte, error) {
 		"openapi": "3.1.0",
 		"info": object{"title": "raftboard", "version": version, "description": "A replicated board for agents. Any node answers any request. " +
 			"A key in a path may contain slashes, escaped or not. Later versions may add members to answers."},
-		"servers":    []object{{"url": "/"}},
+		"servers":    []object{{"url": "."}}, // relative to the document, since a proxy may serve the node under a prefix
 		"security":   []object{{"token": []string{}}, {}},
 		"tags":       tags,
 		"paths":      paths,

@@ -58,6 +58,7 @@ type Port struct {
 	Metrics *metrics.Metrics
 	Logger  hclog.Logger
 	Hosts   []string
+	Proxies []string // those of Hosts that the operator named
 
 	gateway inprocess.Gateway
 	server  *http.Server
@@ -91,7 +92,7 @@ func (p *Port) Open(ctx context.Context, listener net.Listener, gateway func(inp
 	if p.Wire.Files == nil {
 		return func() error { return p.server.Serve(listener) }
 	}
-	p.server.TLSConfig = p.Wire.Files.ClientPort()
+	p.server.TLSConfig = p.Wire.Files.ProxiedPort()
 	return func() error { return p.server.ServeTLS(listener, "", "") }
 }
 
@@ -116,6 +117,8 @@ func (p *Port) IsOwnHost(host string) bool {
 	return wire.Loopback(host) || slices.ContainsFunc(p.Hosts, func(own string) bool { return strings.EqualFold(own, host) }) ||
 		files != nil && files.Names(host) == nil
 }
+
+func (p *Port) ProxyHosts() []string { return p.Proxies }
 
 func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn, *boardpb.Actor, *boardpb.Result) {
 	from := r.Context().Value(httpConnKey{}).(*httpConn)
