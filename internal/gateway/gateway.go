@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"net/http"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/caller"
@@ -45,6 +46,10 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.api.ServeHTTP(w, r)
 		return
 	}
+	if r.Method == http.MethodGet && r.URL.Path == "/ca.crt" && r.ContentLength == 0 {
+		g.serveAuthorities(w)
+		return
+	}
 	who, refused := g.authenticate(r)
 	if refused != nil {
 		refuseUnread(w, r, refused)
@@ -73,6 +78,13 @@ func (g *gateway) authenticate(r *http.Request) (*caller.Caller, *boardpb.Result
 	switch {
 	case refused == nil:
 		return &caller.Caller{Actor: actor, Agent: agent, Node: conn}, nil
+	case refused.Code == boardpb.Code_CODE_UNAUTHENTICATED && strings.Contains(r.Header.Get("Authorization"), "rblogin_"):
+		refused.Message = "this is a login string, not a token"
+		refused.Hint = "give it to `raftboard login`, and send the token from the file that `raftboard profile show` names; " +
+			"or ask an operator for a token, which POST /v1/tokens makes"
+	case refused.Code == boardpb.Code_CODE_UNAUTHENTICATED && strings.Contains(r.Header.Get("Authorization"), "rbjoin_"):
+		refused.Message = "this is a join string, not a token"
+		refused.Hint = "it is only for `raftboard serve --join`; ask an operator for a token, which POST /v1/tokens makes"
 	case refused.Code == boardpb.Code_CODE_UNAUTHENTICATED:
 		refused.Hint = "send the header Authorization: Bearer TOKEN; an operator makes a token with POST /v1/tokens"
 	case refused.Code == boardpb.Code_CODE_FORBIDDEN:

@@ -18,8 +18,9 @@ const httpPort = "8972"
 // Cluster is a cluster whose nodes serve HTTP.
 type Cluster struct {
 	*clustertest.Cluster
-	HTTP *http.Client
-	t    *testing.T
+	HTTP   *http.Client
+	Scheme string // of URL
+	t      *testing.T
 }
 
 // Run starts a cluster inside a bubble of virtual time and runs the test against it.
@@ -39,7 +40,7 @@ func Start(t *testing.T, o clustertest.Options) *Cluster {
 			configure(i, cfg)
 		}
 	}
-	c := &Cluster{Cluster: clustertest.Start(t, o), t: t}
+	c := &Cluster{Cluster: clustertest.Start(t, o), Scheme: "http", t: t}
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return c.Cluster.Dial(ctx, addr) }
 	c.HTTP = &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConnsPerHost: 64}}
 	t.Cleanup(c.HTTP.CloseIdleConnections)
@@ -47,7 +48,9 @@ func Start(t *testing.T, o clustertest.Options) *Cluster {
 }
 
 // URL is the address of a node's HTTP port, without a slash at the end.
-func (c *Cluster) URL(i int) string { return "http://" + net.JoinHostPort(c.Member(i).Host, httpPort) }
+func (c *Cluster) URL(i int) string {
+	return c.Scheme + "://" + net.JoinHostPort(c.Member(i).Host, httpPort)
+}
 
 // Dial makes a gRPC client that states a name. It closes with the test.
 func (c *Cluster) Dial(name string) *client.Client {

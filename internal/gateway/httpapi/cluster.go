@@ -13,7 +13,8 @@ func clusterRoutes() group {
 	return group{name: "cluster", about: "The nodes and their health.", routes: []route{
 		{method: "GET", path: "/v1/cluster", id: "getCluster", summary: "Show the leader, the nodes and any warnings",
 			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
-				level:int level_held_by:[string] memory?:MemoryBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]`},
+				level:int level_held_by:[string] memory?:MemoryBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]
+				admits_nodes?:bool`},
 		{method: "POST", path: "/v1/cluster/step-down", id: "stepDown", summary: "Make the leader hand over to another node (operator)",
 			handler: handle(stepDown), answer: "outcome"},
 		{method: "PUT", path: "/v1/cluster/memory-budget", id: "setMemoryBudget", summary: "Set how much memory all boards together may take (operator)",
@@ -36,7 +37,18 @@ func getCluster(q *request, in *struct {
 }) (jsonform.Object, error) {
 	status, err := q.caller.Client.Cluster().Status(q.ctx, in.Local)
 	slices.SortFunc(status.GetNodes(), func(x, y *wirepb.NodeState) int { return strings.Compare(x.GetName(), y.GetName()) })
-	return jsonform.Status(status), err
+	answer := jsonform.Status(status)
+	if err == nil && admitsNodes(q) {
+		answer.Add("admits_nodes", true)
+	}
+	return answer, err
+}
+
+// admitsNodes tells whether this node can make join strings. The status matters more, so a failure counts as no.
+func admitsNodes(q *request) bool {
+	var members wirepb.MembersResponse
+	err := q.caller.Node.Invoke(q.ctx, wirepb.Cluster_Members_FullMethodName, &wirepb.MembersRequest{}, &members)
+	return err == nil && members.AdmitsNodes
 }
 
 func setMemoryBudget(q *request, in *struct {

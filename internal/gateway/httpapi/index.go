@@ -12,7 +12,7 @@ import (
 func (a *api) indexRoutes() group {
 	return group{name: "index", about: "Where to begin.", routes: []route{
 		{method: "GET", path: "/", id: "getIndex", summary: "List the routes",
-			handler: handle(a.getIndex), answer: "name version start:[string] openapi mcp routes:{string}"},
+			handler: handle(a.getIndex), answer: "name version start:[string] openapi mcp authorities routes:{string}"},
 		{method: "GET", path: "/openapi.json", id: "getOpenAPI", summary: "Get the OpenAPI document",
 			handler: handle(a.getOpenAPI), answer: "{any}", public: true},
 	}}
@@ -28,7 +28,7 @@ func (a *api) getIndex(q *request, _ *struct{}) (jsonform.Object, error) {
 		"GET /v1/boards/default/schema shows which keys you can write.",
 		"PUT /v1/boards/default/keys/draft stores its JSON body, and GET reads it back.",
 		"GET /v1/boards/default/prompt has the instructions for an agent.",
-	}, "openapi", "/openapi.json", "mcp", "/mcp", "routes", routes)
+	}, "openapi", "/openapi.json", "mcp", "/mcp", "authorities", "/ca.crt", "routes", routes)
 	var body bytes.Buffer
 	if err := json.Indent(&body, append(jsonform.AppendJSON(nil, index, false), '\n'), "", "  "); err != nil {
 		return nil, err

@@ -17,10 +17,14 @@ func tokenRoutes() group {
 			handler: handle(listTokens), answer: "credentials:[Credential]"},
 		{method: "POST", path: "/v1/tokens", id: "createToken", summary: "Create a token, which is shown only once (operator)",
 			handler: handle(createToken), answer: "id principal token"},
+		{method: "POST", path: "/v1/invitations", id: "createInvitation",
+			summary: "Create a login string or a join string, which is shown only once (operator)",
+			handler: handle(createInvitation), answer: "id string kind principal endpoints:[string] ttl_ms:int"},
 		{method: "DELETE", path: "/v1/tokens/{id}", id: "revokeToken", summary: "Revoke a credential (operator)",
 			handler: handle(revokeToken), answer: "id state"},
 	}, shapes: shapes{
-		"Credential": "id principal roles:[string] state certificate? author time?:time revoked_by? revoked_time?:time " + scopeShape,
+		"Credential": "id principal roles:[string] state certificate? admits_nodes?:bool author time?:time revoked_by? revoked_time?:time " +
+			scopeShape,
 	}}
 }
 
@@ -36,26 +40,45 @@ func listTokens(q *request, _ *struct{}) (jsonform.Object, error) {
 	return jsonform.Credentials(all, now), err
 }
 
-func createToken(q *request, in *struct {
-	Principal   string   `json:"principal" required:"true" doc:"The name that signs the holder's work."`
-	Roles       []string `json:"roles" enum:"worker orchestrator supervisor operator digester observer backup" doc:"The default is worker."`
-	Boards      []string `json:"boards" doc:"The boards that it reaches. The default is all."`
-	Keys        []string `json:"keys" doc:"Patterns of the keys that it reaches. The default is everything on its boards."`
-	TTLMs       millis   `json:"ttl_ms" doc:"How long it is valid. By default, or with 0, it is valid until it is revoked."`
-	Certificate string   `json:"certificate" doc:"Admit a client certificate with this URI or DNS name, instead of making a token."`
-}) (jsonform.Object, error) {
-	if err := cmp.Or(refuseEmptyScope("roles", in.Roles), refuseEmptyScope("boards", in.Boards), refuseEmptyScope("keys", in.Keys)); err != nil {
+// tokenScope is what a new token may do.
+type tokenScope struct {
+	Roles  []string `json:"roles" enum:"worker orchestrator supervisor operator digester observer backup" doc:"The default is worker."`
+	Boards []string `json:"boards" doc:"The boards that it reaches. The default is all."`
+	Keys   []string `json:"keys" doc:"Patterns of the keys that it reaches. The default is everything on its boards."`
+}
+
+func (s tokenScope) credential(principal string) (*boardpb.Credential, error) {
+	if err := cmp.Or(refuseEmptyScope("roles", s.Roles), refuseEmptyScope("boards", s.Boards), refuseEmptyScope("keys", s.Keys)); err != nil {
 		return nil, err
 	}
-	if in.Roles == nil {
-		in.Roles = []string{"worker"}
+	if s.Roles == nil {
+		s.Roles = []string{"worker"}
 	}
-	cred := &boardpb.Credential{Principal: in.Principal, Boards: in.Boards, Keys: in.Keys, Certificate: in.Certificate}
-	for _, word := range in.Roles {
+	cred := &boardpb.Credential{Principal: principal, Boards: s.Boards, Keys: s.Keys}
+	for _, word := range s.Roles {
 		role, _ := jsonform.ParseRole(word) // the decoder has checked the word
 		cred.Roles = append(cred.Roles, role)
 	}
+	return cred, nil
+}
+
+func createToken(q *request, in *struct {
+	Principal string `json:"principal" required:"true" doc:"The name that signs the holder's work."`
+	tokenScope
+	TTLMs       millis `json:"ttl_ms" doc:"How long it is valid. By default, or with 0, it is valid until it is revoked."`
+	Certificate string `json:"certificate" doc:"Admit a client certificate with this URI or DNS name, instead of making a token."`
+}) (jsonform.Object, error) {
+	cred, err := in.credential(in.Principal)
+	if err != nil {
+		return nil, err
+	}
+	cred.Certificate = in.Certificate
 	id, token, err := q.caller.Client.CreateCredential(q.ctx, cred, in.TTLMs.duration())
+	return q.showOnce(jsonform.Token(id, in.Principal, token), err)
+}
+
+// showOnce answers with a new secret, which neither a cache nor a repeated request may give out again.
+func (q *request) showOnce(answer jsonform.Object, err error) (jsonform.Object, error) {
 	if errors.Is(err, client.ErrRequestIDReused) {
 		// Each attempt draws a new secret, and the cluster keeps only a hash of the first.
 		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_REQUEST_ID_REUSED,
@@ -63,7 +86,7 @@ func createToken(q *request, in *struct {
 				"if its answer was lost, find the credential with GET /v1/tokens and revoke it"})
 	}
 	q.w.Header().Set("Cache-Control", "no-store")
-	return jsonform.Token(id, in.Principal, token), err
+	return answer, err
 }
 
 // refuseEmptyScope keeps a list that a program has filtered down to nothing from granting the default.
