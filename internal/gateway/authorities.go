@@ -5,12 +5,11 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/problem"
-	"raftboard/internal/inprocess"
 )
 
 // serveAuthorities needs no credential, because a caller must verify the node before it sends one.
 func (g *gateway) serveAuthorities(w http.ResponseWriter) {
-	bundle := g.node.(inprocess.Issuers).Authorities()
+	bundle := g.node.Authorities()
 	if len(bundle) == 0 {
 		problem.Write(w, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Field: "tls",
 			Message: "this node has no TLS, and so no certificate authority", Hint: "call it with http://, and without an authority"})

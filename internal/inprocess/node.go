@@ -23,6 +23,8 @@ type Node interface {
 	IsOwnHost(host string) bool
 	// ProxyHosts are the names under which the operator has said that a proxy serves this node.
 	ProxyHosts() []string
+	// Authorities returns the certificates of the trusted authorities as PEM, or nil without TLS.
+	Authorities() []byte
 	// Authenticate checks the credential of a request that came to the node's HTTP port.
 	// With authentication off, a caller that states no name is called defaultName.
 	Authenticate(r *http.Request, defaultName string) (Conn, *boardpb.Actor, *boardpb.Result)
