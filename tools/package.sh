@@ -73,17 +73,30 @@ stage() {
   find "$1" -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
 }
 
+changelog() {
+  printf 'raftboard (%s) unstable; urgency=medium\n\n' "$1"
+  printf '  * Built from commit %s. docs/upgrade.md says what to check.\n\n' "$(git rev-parse --short=7 HEAD)"
+  # The last line must have an address, if only an empty one.
+  printf ' -- %s  %s\n' "$(sed -n 's/^Maintainer: //; T; />$/!s/$/ <>/; p' deploy/debian/control)" "$(date -R -d "@$SOURCE_DATE_EPOCH")"
+}
+
 deb() {
-  local tree=$1.deb docs=$1.deb/usr/share/doc/raftboard
-  mkdir -p "$tree"/{DEBIAN,usr/bin,usr/share/doc}
+  local tree=$1.deb docs=$1.deb/usr/share/doc/raftboard debian_version=${version//-/\~} # Debian sorts 1.0~rc1 before 1.0
+  mkdir -p "$tree"/{DEBIAN,etc/raftboard,usr/bin,usr/share/{doc,man/man1}}
   cp -R "$1" "$docs"
   mv "$docs/raftboard" "$tree/usr/bin"
   install -D -m 0644 -t "$tree/lib/systemd/system" deploy/systemd/raftboard.service
   install -D -m 0644 -t "$tree/usr/share/raftboard" deploy/systemd/raftboard.env
+  install -D -m 0644 deploy/debian/lintian-overrides "$tree/usr/share/lintian/overrides/raftboard"
+  install -m 0644 -t "$docs" deploy/debian/copyright
+  changelog "$debian_version" | gzip -9n >"$docs/changelog.gz"
+  awk -v version="$version" -v date="$(date -I -d "@$SOURCE_DATE_EPOCH")" -f deploy/debian/manpage.awk cmd/raftboard/REFERENCE.md |
+    gzip -9n >"$tree/usr/share/man/man1/raftboard.1.gz"
+  (cd "$tree" && find lib usr -type f -print0 | sort -z | xargs -0 md5sum >DEBIAN/md5sums)
   install -t "$tree/DEBIAN" deploy/debian/{postinst,prerm,postrm}
   {
     cat deploy/debian/control
-    echo "Version: ${version//-/\~}" # Debian sorts 1.0~rc1 before 1.0
+    echo "Version: $debian_version"
     echo "Architecture: $GOARCH"
     echo "Installed-Size: $(find "$tree" -type f -printf '%s\n' | awk '{ sum += $1 } END { print int(sum / 1024) }')"
   } >"$tree/DEBIAN/control"

@@ -35,6 +35,14 @@ find raftboard_*/ -name '*.md' | while read -r page; do
   done
 done
 
+if command -v lintian >/dev/null; then
+  echo '-- lintian, but for the licence and the contact, which the owner has yet to choose'
+  lintian --allow-root --fail-on error,warning raftboard_*.deb \
+    --suppress-tags malformed-contact,bogus-mail-host-in-debian-changelog,copyright-without-copyright-notice
+else
+  echo '*** SKIPPED: lintian is not installed ***'
+fi
+
 if [ "$(id -u)" != 0 ]; then
   echo '*** SKIPPED: installing the .deb needs root ***'
   exit
@@ -50,6 +58,8 @@ mount -t tmpfs run /run # the package must not reach this machine's systemd
 test -L /lib            # otherwise the unit would land outside the overlays
 
 sh -e debian.sh | grep RAFTBOARD_INIT=true
+test -z "$(dpkg --verify raftboard | grep -v '^missing')" # a slim system leaves out documentation
+dpkg-deb --fsys-tarfile raftboard_*.deb | tar -xO ./usr/share/man/man1/raftboard.1.gz | zcat | grep '^.SH.*RAFTBOARD SERVE$'
 test -z "$(grep '^[^#]' /etc/raftboard/raftboard.env)"
 test -x "$(sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' /lib/systemd/system/raftboard.service)"
 setpriv --reuid raftboard --regid raftboard --clear-groups test -r /etc/raftboard/raftboard.env
