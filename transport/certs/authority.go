@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"raftboard/internal/platform"
@@ -89,9 +90,21 @@ type Request struct {
 	TTL   time.Duration // at most as long as the authority lives
 }
 
+// ErrNameOfAuthority is why Issue refuses the authority's own name.
+var ErrNameOfAuthority = errors.New("the authority has that name, so curl and Python would take the certificate for self-signed and refuse it")
+
+// hasSubject compares as OpenSSL does when it looks for an issuer: case and runs of white space do not count.
+func (a *Authority) hasSubject(commonName string) bool {
+	squeezed := func(name string) string { return strings.Join(strings.Fields(name), " ") }
+	return len(a.cert.Subject.Names) == 1 && strings.EqualFold(squeezed(a.cert.Subject.CommonName), squeezed(commonName))
+}
+
 // Issue makes a certificate. A client has its name as a DNS name as well, which is where others
 // look for who somebody is.
 func (a *Authority) Issue(r Request) (Pair, error) {
+	if a.hasSubject(r.Name) {
+		return Pair{}, fmt.Errorf("a certificate cannot be named %q: %w", r.Name, ErrNameOfAuthority)
+	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: r.Name}, NotAfter: time.Now().Add(r.TTL),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},

@@ -76,6 +76,9 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 				return exitcode.Usagef("raftboard cert ca --out "+hint.Quote(ca), "--ca: %v", err)
 			}
 			pair, err := authority.Issue(r)
+			if errors.Is(err, certs.ErrNameOfAuthority) {
+				return exitcode.Usagef("choose another --name, such as n1; --host may stay as it is", "%v", err)
+			}
 			if err != nil {
 				return err
 			}

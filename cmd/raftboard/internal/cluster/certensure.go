@@ -37,6 +37,9 @@ issues node.crt if that is missing, lacks a host, or has less than half of --ttl
 				return a.showCertificates(paths.Cert)
 			}
 			pair, err := authority.Issue(r)
+			if errors.Is(err, certs.ErrNameOfAuthority) {
+				return exitcode.Usagef("use raftboard cert issue with another --name, or an authority with another name", "%v", err)
+			}
 			if err != nil {
 				return err
 			}
