@@ -209,7 +209,7 @@ func (c *Client) tryReachable(ctx context.Context, ep *endpoint, d time.Duration
 		return answer{}, notDone, err
 	}
 	d = max(d-time.Since(began), shortestTry)
-	if req.late != nil {
+	if req.late != nil && !ep.proxied.Load() { // behind a proxy, a second copy can reach another node
 		ans, v, err = ep.tryAndListen(ctx, d, req)
 	} else {
 		ans, v, err = ep.try(ctx, d, req)
@@ -254,6 +254,8 @@ func (e *endpoint) try(ctx context.Context, d time.Duration, req request) (answe
 	}
 	switch {
 	case ctx.Err() != nil:
+	case errors.Is(err, errTryOver) && sent && e.abandonSilent(s):
+		e.c.routes.failed(e, failedSoon, errSilent, nil) // the proxy itself is well
 	case errors.Is(err, errTryOver) && sent:
 		e.c.routes.failed(e, failedSilent, errSilent, nil)
 	default:

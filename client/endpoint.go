@@ -48,6 +48,7 @@ type endpoint struct {
 	health health // guarded by router.mu
 
 	reported atomic.Int32 // what Config.OnState last heard
+	proxied  atomic.Bool  // an HTTP/2 proxy has answered here
 
 	configured bool // in the Config: never given up
 	member     bool // in the newest list of members; guarded by router.mu

@@ -222,6 +222,10 @@ func remedy(cause error) string {
 		return "this is not the gRPC port (8970 by default)"
 	case errors.As(cause, &remote) && remote.Err.Error() == badCertificate.Error():
 		return "show a certificate of this cluster's authority (--cert, --key), or none"
+	case errors.As(cause, &remote) && remote.Err.Error() == noProtocol.Error():
+		return "this port does not speak HTTP/2: name a gRPC port, or turn on http2 in the proxy (docs/proxy.md)"
+	case errors.As(cause, &remote) && remote.Err.Error() == badVersion.Error():
+		return "this port does not speak TLS 1.3: turn that on in the proxy (docs/proxy.md)"
 	}
 	return ""
 }
@@ -229,6 +233,9 @@ func remedy(cause error) string {
 // badCertificate is how a node refuses the certificate of a caller. The type that crypto/tls gives it in an
 // error is its own; the words are the same.
 const badCertificate = tls.AlertError(42)
+
+// A proxy that is not set up for gRPC ends the handshake with one of these.
+const badVersion, noProtocol = tls.AlertError(70), tls.AlertError(120)
 
 // domain is what our servers put into an ErrorInfo.
 const domain = "raftboard"
@@ -240,7 +247,7 @@ func fromStatus(err error) *Error {
 		return own
 	}
 	st, _ := status.FromError(err)
-	res := &boardpb.Result{Message: st.Message(), Code: errcode.FromGRPC(st.Code())}
+	res := &boardpb.Result{Message: withoutErrorPage(st.Message()), Code: errcode.FromGRPC(st.Code())}
 	for _, d := range st.Details() {
 		switch d := d.(type) {
 		case *errdetails.ErrorInfo:

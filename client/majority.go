@@ -35,6 +35,6 @@ func (m *majoritySearch) exhausted(r *router) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return !slices.ContainsFunc(r.all, func(ep *endpoint) bool {
-		return !slices.Contains(m.useless, ep)
+		return !slices.Contains(m.useless, ep) && !ep.outOfReach()
 	})
 }

@@ -1,9 +1,12 @@
 package client_test
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -341,6 +344,50 @@ func TestALeaderThatMovedIsFoundAtItsNewAddress(t *testing.T) {
 		writeOnce(t, c)
 		if len(s.nodes["n3:1"].seen()) == 0 {
 			t.Errorf("the leader was not asked where it went; known are %v", c.Endpoints())
+		}
+	})
+}
+
+func TestAClientBehindAProxyWaitsOnlyOnceForEachMemberThatItCannotReach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
+		follower, leader := cluster.Addr(cluster.Follower()), cluster.Addr(cluster.Leader())
+		var open, reachedLeader atomic.Bool
+		c, err := client.Dial(client.Config{Endpoints: []string{"proxy:443"}, As: "w1", Dialer: func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr == "proxy:443" {
+				addr = follower
+			} else if !open.Load() { // a firewall drops the packets
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return cluster.Dialer("w1")(ctx, addr)
+		}, OnState: func(s client.State) {
+			if s.Kind == client.StateConnected && s.Endpoint == leader {
+				reachedLeader.Store(true)
+			}
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+		slowWrites := func(of int) (slow int) {
+			for range of {
+				began := time.Now()
+				res, err := c.Board("").Do(t.Context(), anAppend())
+				ok(t, "append", res, err)
+				if time.Since(began) > 200*time.Millisecond {
+					slow++
+				}
+				time.Sleep(2 * time.Second)
+			}
+			return slow
+		}
+		if slow := slowWrites(20); slow > 2 {
+			t.Errorf("%d of 20 writes waited for a member", slow)
+		}
+		open.Store(true)
+		if slowWrites(4); !reachedLeader.Load() {
+			t.Error("the client does not use the leader, although it can reach it now")
 		}
 	})
 }

@@ -77,23 +77,21 @@ func (r *router) pick(want place) (ep *endpoint, healthy bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	if want == atLeader && r.leader != nil && !now.Before(r.leader.health.until) {
-		return r.leader, true
+	if l := r.leader; want == atLeader && l != nil && !l.outOfReach() && !now.Before(l.health.until) {
+		return l, true
 	}
 	for i := range r.all {
 		at := (r.home + i) % len(r.all)
-		if ep := r.all[at]; !now.Before(ep.health.until) {
+		switch e := r.all[at]; {
+		case e.outOfReach():
+		case !now.Before(e.health.until):
 			r.home = at
-			return ep, true
-		}
-	}
-	ep = r.all[0]
-	for _, e := range r.all[1:] {
-		if e.health.until.Before(ep.health.until) {
+			return e, true
+		case ep == nil || e.health.until.Before(ep.health.until):
 			ep = e
 		}
 	}
-	return ep, false
+	return ep, false // a configured endpoint is never out of reach
 }
 
 // answered notes a good sign from an endpoint and what its answer said of the leader.

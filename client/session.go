@@ -275,6 +275,9 @@ func (s *session) messages(several []*exchange) (out []*wirepb.SessionRequest) {
 
 // receive hands out answers until the stream ends, then tells everyone who still waits.
 func (s *session) receive() {
+	if header, err := s.stream.Header(); err == nil { // Recv reports a failure too
+		s.ep.noteProxy(header)
+	}
 	for {
 		resp, err := s.stream.Recv()
 		if err != nil {
