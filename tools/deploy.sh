@@ -12,26 +12,29 @@ cd "$(dirname "$0")/.."
 # apt_get tries again with fresh package lists, which a new machine lacks.
 apt_get() { apt-get -qq "$@" || { apt-get -qq update && apt-get -qq "$@"; }; }
 
-# Only Debian packages promtool. Installing its prometheus would start a service, so this unpacks the programs instead.
-prometheus_tools() {
-  local version=2.42.0
-  local prefix=$cache/prometheus-$version
+# debian_tool PACKAGE VERSION puts a package's programs on PATH. It only unpacks them, because installing would start a service.
+debian_tool() {
+  local prefix=$cache/$1-$2
   if [ ! -e "$prefix/.complete" ]; then
     mkdir -p "$prefix"
     (
       cd "$prefix"
-      apt_get download "prometheus=$version*"
-      dpkg-deb --extract prometheus_*.deb .
-      rm prometheus_*.deb
+      apt_get download "$1=$2*"
+      dpkg-deb --extract "$1"_*.deb .
+      rm "$1"_*.deb
       touch .complete
     )
   fi
-  PATH=$prefix/usr/bin:$PATH
+  PATH=$prefix/usr/bin:$prefix/usr/sbin:$PATH
 }
 
 install_tools() {
   conda_tools deploy kubernetes-helm=4.2.0 kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 docker-compose=5.5.1
-  prometheus_tools
+  debian_tool prometheus 2.42.0 # only Debian packages promtool
+  debian_tool nginx 1.22.1
+  browser_tools
+  TEST_PYTHON=$(python_tools >&2 && command -v python)
+  export TEST_PYTHON
   hash ip curl perl 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl perl
 }
 
