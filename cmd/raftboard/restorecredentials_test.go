@@ -16,6 +16,7 @@ func TestARestoreNeitherRevivesNorProlongsACredential(t *testing.T) {
 		{Id: "expired since", ExpiresTMs: 105 * hour},
 		{Id: "revoked before", RevokedBy: "op"},
 		{Id: "revoked since"},
+		{Id: "join string", AdmitsNodes: true, ExpiresTMs: 115 * hour},
 		{Id: "registered again", Certificate: "scout"},
 	}}
 	live := &boardpb.ClusterRecord{Credentials: []*boardpb.Credential{{Id: "revoked since", RevokedBy: "op"}, {Id: "new", Certificate: "scout"}}}

@@ -13,14 +13,16 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// MissingCredentials leaves out those that the cluster has a record of, so a revoked one stays revoked.
+// MissingCredentials leaves out those that the cluster has a record of, so a revoked one stays revoked. It also leaves out
+// join strings, which were made for another cluster and would hand out the key of this one's authority.
 func MissingCredentials(saved, live *boardpb.ClusterRecord) []*boardpb.CredentialPut {
 	known := map[string]bool{}
 	for _, c := range live.GetCredentials() {
 		known[c.Id] = true
 	}
 	return slices.DeleteFunc(cli.ValidCredentials(saved), func(put *boardpb.CredentialPut) bool {
-		return known[put.Credential.Id] || board.CredentialOfCertificate(live, []string{put.Credential.Certificate}) != nil
+		return known[put.Credential.Id] || put.Credential.AdmitsNodes ||
+			board.CredentialOfCertificate(live, []string{put.Credential.Certificate}) != nil
 	})
 }
 
