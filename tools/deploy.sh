@@ -32,6 +32,7 @@ install_tools() {
   conda_tools deploy kubernetes-helm=4.2.0 kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16 docker-compose=5.5.1
   debian_tool prometheus 2.42.0 # only Debian packages promtool
   debian_tool nginx 1.22.1
+  debian_tool rclone 1.60.1
   browser_tools
   TEST_PYTHON=$(python_tools >&2 && command -v python)
   export TEST_PYTHON
