@@ -1,7 +1,19 @@
 // The parts of the HTTP API's answers that the dashboard reads. /openapi.json describes them in full.
 
 type Params = Record<string, string | number | boolean | string[] | undefined>;
-type Me = { principal: string; roles: string[]; boards?: string[]; keys?: string[] };
+type Me = { principal: string; roles: string[]; boards?: string[]; keys?: string[]; credential?: string };
+type AccessRecord = Omit<Me, "credential"> & {
+  id: string;
+  state: string;
+  certificate?: string;
+  admits_nodes?: boolean;
+  expires_in_ms?: number;
+  author: string;
+  time?: string;
+  revoked_by?: string;
+  revoked_time?: string;
+};
+type Invitation = { id: string; string: string; endpoints: string[] };
 type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "cancelled" | "done";
 type Queue = Partial<Record<Status, number>> & { pattern: string };
 type Rate = { count: number; per_ms: number };
@@ -180,8 +192,10 @@ type ClusterNode = {
   disk_free_bytes: number;
   uptime_ms: number;
   note?: string;
+  backups?: { every_ms: number; keep: number; directory: string; newest?: { age_ms: number }; failure?: string };
 };
 type Cluster = {
+  admits_nodes?: boolean;
   cluster_name: string;
   health: string;
   voters: number;

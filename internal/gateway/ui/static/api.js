@@ -79,6 +79,9 @@ export const post = ({ board, counts }, path, body) =>
     headers: counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {},
   });
 
+/** @param {Session} session @param {string} path */
+export const remove = ({ board }, path) => call(urlOf(board, path), { method: "DELETE" });
+
 /**
  * Calls `changed` when an event stream opens and when events arrive, until it ends. EventSource cannot send a token.
  * @param {string} url @param {AbortSignal} signal @param {() => void} changed

@@ -4,6 +4,7 @@ import { Dialog } from "./dialog.js";
 import { visible } from "./format.js";
 import { SessionContext, useLive, useSession, useWindowEvent } from "./live.js";
 import { currentRoute, href } from "./route.js";
+import { Access } from "./screens/access.js";
 import { Agents } from "./screens/agents.js";
 import { ClusterScreen } from "./screens/cluster.js";
 import { Connect } from "./screens/connect.js";
@@ -48,6 +49,7 @@ const SCREENS = [
   { title: "Transcript", view: Transcript, feature: "transcript", icon: "M3 4h14v10H9l-4 3v-3H3z" },
   { title: "Files", view: Files, feature: "file", icon: "M5 2h6l5 5v11H5zM11 2v5h5" },
   { title: "Cluster", view: ClusterScreen, icon: "M3 3h14v5H3zM3 12h14v5H3zM6 5.5h.1M6 14.5h.1" },
+  { title: "Access", view: Access, icon: "M6.5 10a3.5 3.5 0 1 0 .01 0M9 11l8-8M14 6l2.5 2.5" },
   { title: "Connect", view: Connect, icon: "M7 2v4M13 2v4M5 6h10v3a5 5 0 0 1-10 0zM10 14v4" },
 ].map((screen) => ({ ...screen, name: screen.title.toLowerCase() }));
 

@@ -11,12 +11,12 @@ export const html = htm.bind(h);
 export const focusHeading = () => document.querySelector("h1")?.focus();
 
 const TONES = Object.entries({
-  good: "done complete completed phase_complete healthy leader",
+  good: "done complete completed phase_complete healthy leader valid",
   busy: "held working open claim reclaim in_progress phase_lock lock unread",
   warn: "stalled delayed degraded candidate lease_expired expired force_release forced warning superseded paused",
   bad: "parked park fail failed time_limit conflict persistent_conflict phase_escalate unreachable no_leader invalidated refused fence_rejected asking question",
   pending: "blocked",
-  withdrawn: "cancelled cancel",
+  withdrawn: "cancelled cancel revoked",
 });
 
 /** @param {string} word */
@@ -99,6 +99,20 @@ function LongText({ text }) {
 /** @param {unknown} value */
 export const valueBlock = (value) => h(LongText, { text: valueText(value) });
 
+/** @param {{label: string, text: string, look?: string}} props */
+function CopyButton({ label, text, look }) {
+  const [outcome, setOutcome] = useState("");
+  const copy = () =>
+    navigator.clipboard.writeText(text).then(
+      () => setOutcome("Copied"),
+      () => setOutcome("The browser refused"),
+    );
+  return html`<button type="button" class=${look} aria-live="polite" onClick=${copy} onBlur=${() => setOutcome("")}>${outcome || label}</button>`;
+}
+
+/** Only a page with https or on loopback has a clipboard. @param {string} label @param {string} text @param {string} [look] */
+export const copyButton = (label, text, look) => navigator.clipboard && h(CopyButton, { label, text, look });
+
 /** @param {Mark} mark */
 export const warnings = ({ invalidated, rests_on_invalidated: restsOn }) => html`
   ${invalidated && html`<p class="notice bad">Invalidated by ${invalidated.by}. ${visible(invalidated.reason)}</p>`}
@@ -110,23 +124,29 @@ export const submitting = (handle) => (event) => {
   handle(new FormData(/** @type {HTMLFormElement} */ (event.target)));
 };
 
-/** @param {{name: string, label: string, example: string}} props */
-function FilterField({ name, label, example }) {
+/** @param {{name: string, label: string, example: string, secret: boolean}} props */
+function FilterField({ name, label, example, secret }) {
   const applied = useSession().params[name] ?? "";
   const [typed, setTyped] = useState({ applied, text: applied });
   if (typed.applied !== applied) setTyped({ applied, text: applied });
   /** @param {{target: HTMLInputElement}} event */
   const onInput = ({ target }) => setTyped({ applied, text: target.value });
-  return html`<label>${label}<input name=${name} value=${typed.text} placeholder=${example} onInput=${onInput} autocapitalize="off" /></label>`;
+  return html`<label>${label}<input name=${name} value=${typed.text} placeholder=${example} onInput=${onInput} autocapitalize="off"
+    autocomplete=${secret ? "off" : undefined} spellcheck=${!secret} /></label>`;
 }
 
-/** A form whose fields are parameters of the URL. @param {[name: string, label: string, example: string][]} fields */
+/**
+ * A form whose fields are parameters of the URL. `redact` keeps a secret that was pasted into a field out of it.
+ * @param {[name: string, label: string, example: string, redact?: (text: string) => string][]} fields
+ */
 export function filters(fields) {
   const apply = submitting((form) =>
-    location.assign(hrefWith(Object.fromEntries(fields.map(([name]) => [name, String(form.get(name)).trim()])))),
+    location.assign(
+      hrefWith(Object.fromEntries(fields.map(([name, , , redact = String]) => [name, redact(String(form.get(name)).trim())]))),
+    ),
   );
   return html`<form class="filters" role="search" onSubmit=${apply}>
-    ${fields.map(([name, label, example]) => h(FilterField, { name, label, example }))}
+    ${fields.map(([name, label, example, redact]) => h(FilterField, { name, label, example, secret: Boolean(redact) }))}
     <button class="primary">Search</button>
   </form>`;
 }

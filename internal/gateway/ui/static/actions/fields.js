@@ -63,7 +63,7 @@ export function valueIn(form) {
 }
 
 /** @param {string} text */
-const list = (text) => text.split(/[\s,]+/).filter(Boolean);
+export const list = (text) => text.split(/[\s,]+/).filter(Boolean);
 
 /** Returns the members of a request for the fields that the user changed. @param {FormData} form @param {Initial} initial */
 export function changesIn(form, initial) {

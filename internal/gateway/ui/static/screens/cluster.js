@@ -1,6 +1,6 @@
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
-import { bytes, duration, number, plural } from "../format.js";
+import { bytes, duration, exactDuration, number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { age, badge, card, html, table, tile } from "../widgets.js";
@@ -23,6 +23,14 @@ const stepDown = (leader, successors) =>
     }),
   });
 
+/** @param {ClusterNode} node */
+function newestBackup({ backups }) {
+  if (!backups) return "off";
+  const { newest, failure, every_ms, keep, directory } = backups;
+  const schedule = `Every ${exactDuration(every_ms)}, keeping ${number(keep)} in ${visible(directory)}`;
+  return html`${failure && badge("failed")} <span title=${schedule}>${newest ? `${duration(newest.age_ms)} ago` : "none yet"}</span>`;
+}
+
 export function ClusterScreen() {
   const { cluster } = useSession();
   if (!cluster) return null;
@@ -42,7 +50,7 @@ export function ClusterScreen() {
       !cluster.leader &&
       html`<p class="notice warn">Start the nodes that are missing. If most are gone for good, follow "Lost majority" in the manual, or read raftboard recover --help.</p>`
     }
-    ${cluster.warnings.map((warning) => html`<p class="notice warn">${warning}</p>`)}
+    ${cluster.warnings.map((warning) => html`<p class="notice warn">${visible(warning)}</p>`)}
     ${card(
       "Nodes",
       table(nodes, (node) => node.id, [
@@ -51,6 +59,7 @@ export function ClusterScreen() {
         ["Version", (node) => node.version],
         ["Lag in entries", ifReachable((node) => number(Math.max(0, committed - node.applied))), "number"],
         ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number"],
+        ["Newest backup", ifReachable(newestBackup), "number"],
         ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number"],
         ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
       ]),

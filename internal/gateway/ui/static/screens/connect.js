@@ -1,32 +1,22 @@
-import { post, token } from "../api.js";
+import { inviteAction } from "../actions/invite.js";
+import { post } from "../api.js";
 import { Action } from "../dialog.js";
-import { useSession } from "../live.js";
+import { isAuthenticated, useSession } from "../live.js";
 import { useState } from "../third_party/hooks.js";
 import { h } from "../third_party/preact.js";
-import { card, html } from "../widgets.js";
+import { card, copyButton, html } from "../widgets.js";
 
-/** @param {{title: string, text: string}} props */
-function Snippet({ title, text }) {
-  const [label, setLabel] = useState("Copy");
-  const copy = () =>
-    navigator.clipboard.writeText(text).then(
-      () => setLabel("Copied"),
-      () => setLabel("The browser refused"),
-    );
-  return card(
-    title,
-    html`<article><pre>${text}</pre></article>`,
-    navigator.clipboard && html`<button onClick=${copy} onBlur=${() => setLabel("Copy")}>${label}</button>`,
-  );
-}
+/** @param {string} title @param {string} text */
+const snippet = (title, text) => card(title, html`<article><pre>${text}</pre></article>`, copyButton("Copy", text));
 
 /** @param {string} text */
 const shellWord = (text) => (/^[\w:/.,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 /** @param {Session} session @param {string} secret */
-function snippets({ board, cluster, counts }, secret) {
+function snippets(session, secret) {
+  const { board, cluster, counts } = session;
   const tls = location.protocol === "https:";
-  const authenticated = token() || secret;
+  const authenticated = isAuthenticated(session);
   const variables = {
     ENDPOINTS: cluster?.nodes.map((node) => node.grpc_addr).join(","),
     URL: new URL("..", location.href).href.slice(0, -1),
@@ -41,11 +31,13 @@ function snippets({ board, cluster, counts }, secret) {
   ];
   const curl = ["curl", tls && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
   return {
-    "First, set the environment": environment.filter(Boolean).join("\n"),
-    "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge   # or codex, gemini, opencode, cursor`,
-    "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
-    HTTP: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,
-    Python: 'import raftboard\n\nraftboard.Board().append("facts/hello", "world")',
+    environment: environment.filter(Boolean).join("\n"),
+    curl: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,
+    uses: {
+      "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge   # or codex, gemini, opencode, cursor`,
+      "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
+      Python: 'import raftboard\n\nraftboard.Board().append("facts/hello", "world")',
+    },
   };
 }
 
@@ -69,20 +61,37 @@ const newToken = (session, created) => ({
   },
 });
 
+/** @param {Session} session */
+const shortWay = ({ board }) =>
+  card(
+    "First, invite the agent",
+    html`<article>
+      <p>Give each agent a login of its own. Its name signs the agent's work. Use the button, or run this as an operator:</p>
+      <pre>raftboard invite scout --role worker --boards ${shellWord(board)}</pre>
+      <p>Then log in on the agent's machine. The commands, MCP and Python use that login from then on.</p>
+      <pre>raftboard login STRING${board !== "default" && `\nexport RAFTBOARD_BOARD=${shellWord(board)}`}</pre>
+    </article>`,
+    inviteAction({ role: "worker", board }),
+  );
+
 export function Connect() {
   const session = useSession();
   const [secret, setSecret] = useState("");
+  const { environment, curl, uses } = snippets(session, secret);
+  const examples = Object.entries(uses).map(([title, text]) => snippet(title, text));
+  if (!isAuthenticated(session)) return [snippet("First, set the environment", environment), examples, snippet("HTTP", curl)];
   const advice = secret
     ? "The new token is in the environment below. Copy it now: it is shown only once."
-    : "Give each agent a token of its own. Its name signs the agent's work.";
-  return html`
-    ${
-      location.protocol === "https:" &&
-      card(
-        "Token",
-        html`<article>${advice}</article>`,
-        h(Action, { label: "Create a token", roles: ["operator"], question: () => newToken(session, setSecret) }),
-      )
-    }
-    ${Object.entries(snippets(session, secret)).map(([title, text]) => h(Snippet, { title, text }))}`;
+    : "A program such as curl reads no login. It needs a token, the cluster's ca.crt and the environment below. The examples above work with these too.";
+  return [
+    shortWay(session),
+    examples,
+    card(
+      "Without a login",
+      html`<article>${advice}</article>`,
+      h(Action, { label: "Create a token", roles: ["operator"], question: () => newToken(session, setSecret) }),
+    ),
+    snippet("The environment", environment),
+    snippet("HTTP", curl),
+  ];
 }

@@ -1,0 +1,120 @@
+// Invitations. A string lives only in the dialog that shows it, so it is gone when that closes.
+import { post } from "../api.js";
+import { Action } from "../dialog.js";
+import { UNITS_MS, visible } from "../format.js";
+import { h } from "../third_party/preact.js";
+import { copyButton, facts, html } from "../widgets.js";
+import { list, mistake, textField, typed } from "./fields.js";
+
+/** What the form holds when it opens. @typedef {{role?: string, board?: string}} Proposal */
+
+const ROLES = {
+  observer: "Only reads.",
+  worker: "Posts and works on items, and writes keys and messages.",
+  orchestrator: "A worker who steers all items, queues and phases.",
+  supervisor: "A worker who settles conflicts and unparks items.",
+  digester: "A worker who posts digests of the transcript.",
+  operator: "A worker who manages nodes, boards, queues and access.",
+  backup: "Reads, saves snapshots and lists tokens.",
+};
+
+const { m, h: hour, d } = UNITS_MS;
+/** The choices for the expiry, in milliseconds. @typedef {Record<string, number>} Lives */
+/** @type {Lives} */
+const LOGIN_LIVES = { "1 hour": hour, "12 hours": 12 * hour, "7 days": 7 * d, "30 days": 30 * d, "1 year": 365 * d, Never: 0 };
+/** @type {Lives} */
+const JOIN_LIVES = { "10 minutes": 10 * m, "1 hour": hour, "1 day": d, "7 days": 7 * d };
+
+/** @param {Lives} lives @param {string} usual */
+const expiryField = (lives, usual) =>
+  html`<label>Expires after<select name="life">${Object.keys(lives).map(
+    (life) => html`<option defaultSelected=${life === usual}>${life}</option>`,
+  )}</select></label>`;
+
+const addressField = () => html`<details><summary>If the nodes are behind NAT or mapped ports</summary>
+  ${textField("Their gRPC addresses, as the other machine reaches them", "addresses", "host:8970, host:8970")}</details>`;
+
+/** A field that holds only commas gives an empty list, which the node refuses. It must not mean "all". @param {FormData} form @param {string} name */
+const listIn = (form, name) => (typed(form, name) ? list(typed(form, name)) : undefined);
+
+/** @param {Invitation} invitation @param {{title: string, command: string, use: string, life: string, more?: unknown}} words @returns {Question} */
+const shownOnce = ({ id, string, endpoints }, { title, command, use, life, more }) => ({
+  title,
+  verb: "",
+  brief: `You closed the dialog before it could show the string. Revoke ${id} under Access, and invite again.`,
+  body: html`<p>${use}</p>
+    <pre class="secret">${command} ${string}</pre>
+    <div class="toolbar start">${copyButton("Copy the command", `${command} ${string}`, "primary")}${copyButton("Copy only the string", string)}</div>
+    <p class="notice warn"><b>You see this string only once.</b><span>It is a secret, so send it as you would a password.</span></p>
+    ${facts({ ID: id, "Expires after": life, Addresses: visible(endpoints.join(", ")) })}
+    ${more}`,
+});
+
+/** @param {Session} session @param {string[]} boards */
+function boardNotes({ cluster }, boards) {
+  const missing = cluster ? boards.filter((name) => !cluster.boards.some((row) => row.board === name)) : [];
+  return [
+    missing.length > 0 && html`<p class="notice warn">These boards do not exist yet: ${missing.join(", ")}</p>`,
+    boards.length > 0 && !boards.includes("default") && html`<p>Its commands need <code>--board ${boards[0]}</code>.</p>`,
+  ];
+}
+
+/** @param {Session} session @param {Proposal} proposed @returns {Question} */
+const loginQuestion = (session, proposed) => ({
+  title: "Invite a person or worker",
+  verb: "Invite",
+  correctable: true,
+  body: html`
+    <label>Name, which signs their work<input name="name" placeholder="ann" required autocapitalize="off" autocomplete="off" /></label>
+    <fieldset class="roles"><legend>Roles</legend>${Object.entries(ROLES).map(
+      ([role, rights]) =>
+        html`<label class="choice"><input type="checkbox" name="role" value=${role} defaultChecked=${role === proposed.role} /><b>${role}</b> <small>${rights}</small></label>`,
+    )}</fieldset>
+    <div class="fields">
+      ${textField("Boards", "boards", "all", proposed.board)}
+      ${textField("Key patterns", "keys", "all, or facts/*")}
+      ${expiryField(LOGIN_LIVES, "30 days")}
+    </div>
+    ${addressField()}`,
+  run: async (form) => {
+    const [principal, life] = [typed(form, "name"), typed(form, "life")];
+    const [boards, keys, addresses] = ["boards", "keys", "addresses"].map((name) => listIn(form, name));
+    const roles = form.getAll("role");
+    if (!roles.length) throw mistake("No role is chosen.", "Choose at least one.");
+    const ttl_ms = LOGIN_LIVES[life];
+    return shownOnce(await post(session, "/invitations", { principal, roles, boards, keys, ttl_ms, addresses }), {
+      title: `The login string for ${principal}`,
+      command: "raftboard login",
+      use: "Run this on each machine that needs access. The sign-in form of this dashboard takes the string too.",
+      life,
+      more: boardNotes(session, boards ?? []),
+    });
+  },
+});
+
+/** @param {Session} session @returns {Question} */
+const joinQuestion = (session) => ({
+  title: "Invite a node",
+  verb: "Invite",
+  correctable: true,
+  body: html`<p>A join string admits any number of nodes until it expires or you revoke it. A node gets all data and the key of the
+    cluster's authority, so whoever holds the string can take over the cluster.</p>
+    ${expiryField(JOIN_LIVES, "1 hour")}
+    ${addressField()}`,
+  run: async (form) => {
+    const life = typed(form, "life");
+    const ttl_ms = JOIN_LIVES[life];
+    return shownOnce(await post(session, "/invitations", { node: true, ttl_ms, addresses: listIn(form, "addresses") }), {
+      title: "The join string",
+      command: "raftboard serve --join",
+      use: "Run this on each new machine. The node then appears under Cluster.",
+      life,
+    });
+  },
+});
+
+/** @param {Proposal} proposed */
+export const inviteAction = (proposed = {}) =>
+  h(Action, { label: "Invite a person or worker", roles: ["operator"], question: (session) => loginQuestion(session, proposed) });
+
+export const inviteNodeAction = () => h(Action, { label: "Invite a node", roles: ["operator"], question: joinQuestion });
