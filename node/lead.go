@@ -108,6 +108,8 @@ type ticker struct {
 	before [16]byte      // the digest of the records that it found, if they were overdue
 
 	rateDue *time.Timer // wakes the loop when a rate allows grants again
+
+	credentials credentialEnds
 }
 
 // proposeIfDue proposes a tick whenever a deadline is pending and a second has passed since
@@ -127,7 +129,7 @@ func (k *ticker) proposeIfDue(n *Node) {
 	if v.Overdue() {
 		records = v.RecordsDigest()
 	}
-	urgent := v.Overdue() && records != k.before
+	urgent := v.Overdue() && records != k.before || k.credentials.due(v.Cluster(), n.clock.sinceStamp())
 	if t := v.RateDeadline(); t > 0 {
 		if left := time.Duration(t-v.T()+1)*time.Millisecond - n.clock.sinceStamp(); left > 0 {
 			k.rateDue.Reset(left)

@@ -1,0 +1,31 @@
+package node
+
+import (
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// credentialTickEvery bounds the board time that an idle cluster loses, towards a credential's end, when its leader changes.
+const credentialTickEvery = time.Minute
+
+// credentialEnds finds out when the next credential expires. Board time moves only with log entries, so without a tick
+// an expired token could go on reading an idle cluster.
+type credentialEnds struct {
+	seen []*boardpb.Credential // the list is replaced as a whole when it changes
+	next int64                 // board time; 0: none is ahead
+}
+
+// due tells whether a tick should record the time that has passed since the last entry.
+func (e *credentialEnds) due(cluster *boardpb.ClusterRecord, sinceStamp time.Duration) bool {
+	all, now := cluster.GetCredentials(), cluster.GetTMs()
+	if len(all) != len(e.seen) || len(all) > 0 && &all[0] != &e.seen[0] || e.next != 0 && e.next <= now {
+		e.seen, e.next = all, 0
+		for _, c := range all {
+			if c.RevokedBy == "" && c.ExpiresTMs > now && (e.next == 0 || c.ExpiresTMs < e.next) {
+				e.next = c.ExpiresTMs
+			}
+		}
+	}
+	return e.next != 0 && sinceStamp >= min(time.Duration(e.next-now)*time.Millisecond, credentialTickEvery)
+}
