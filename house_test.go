@@ -125,6 +125,7 @@ func mayImport() map[string][]string {
 		"transport/internal/peer":     serverParts("member", "wire", "auth"),
 		"transport/internal/watch":    serverParts("member", "query"),
 		"transport/internal/service":  serverParts("member", "auth", "query"),
+		"transport/internal/enroll":   serverParts("auth"),
 		"transport/internal/httpport": serverParts("member", "wire", "auth", "service", "watch"),
 		"transport/internal/grpcapi":  serverParts("member", "wire", "auth", "query", "service", "watch", "peer"),
 

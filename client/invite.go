@@ -76,7 +76,7 @@ func (c *Client) invite(ctx context.Context, kind invite.Kind, cred *boardpb.Cre
 	return Invitation{ID: id, Text: text.Encode(), Endpoints: endpoints}, nil
 }
 
-// currentMembers reads first, which waits for a leader: a node that has just founded its cluster lists no member before that.
+// currentMembers takes the members from a linearizable read, because the node that is asked may lag.
 func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, error) {
 	current, err := c.Boards(ctx)
 	if err != nil {
@@ -85,8 +85,16 @@ func (c *Client) currentMembers(ctx context.Context) (*wirepb.MembersResponse, e
 	members, err := ask(ctx, c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
 		return s.Members(ctx, &wirepb.MembersRequest{})
 	})
-	if nodes := current.GetCluster().GetNodes(); err == nil && len(nodes) > 0 {
-		members.Members = nodes
+	if err != nil {
+		return nil, err
+	}
+	if members.Members = current.GetCluster().GetNodes(); len(members.Members) > 0 {
+		return members, nil
+	}
+	// A node that has just founded its cluster has not recorded itself yet.
+	own, err := c.Cluster().Status(ctx, true)
+	for _, n := range own.GetNodes() {
+		members.Members = append(members.Members, &boardpb.Node{GrpcAddr: n.GrpcAddr})
 	}
 	return members, err
 }

@@ -73,6 +73,8 @@
 //	raft/committed     the newest entry that the node applied; older binaries ignore it
 //	raft/snapshots/    the newest three snapshots, with checksums
 //	addresses.json     the address book of the transport
+//	access.json        where a command on this machine finds a node with TLS, and its certificate
+//	tls/               the authority and the certificate of a node that issues its own: package enroll
 //
 // The node's id is a UUID and is also its raft address: a wiped disk gets a new one, so a
 // voter that forgot its votes is another voter (P27). Raft state that was there once and is

@@ -76,6 +76,7 @@ type Want struct {
 	ClusterName string
 	LogStore    string // BoltLog or WALLog; of a fresh directory: what it gets, defaultLog for none
 	Timing      Timing
+	MayRename   bool // a directory that belongs to no cluster yet takes NodeName: a cluster may have refused its first name
 }
 
 // nodeName is a constant: the grammar of node names.
@@ -192,6 +193,10 @@ func (d *Dir) compare(want Want) error {
 	refuse := func(what, has, wants, hint string) error {
 		return &DirError{Dir: d.path, What: fmt.Sprintf("it belongs to %s %q, not to %q", what, has, wants), Hint: hint}
 	}
+	before := d.id
+	if want.MayRename && d.id.ClusterID == "" && !d.id.HasState && nodeName.MatchString(want.NodeName) {
+		d.id.NodeName = want.NodeName
+	}
 	switch id := &d.id; {
 	case want.NodeName != "" && id.NodeName != want.NodeName:
 		return refuse("node", id.NodeName, want.NodeName,
@@ -209,10 +214,11 @@ func (d *Dir) compare(want Want) error {
 		return &DirError{Dir: d.path, What: fmt.Sprintf("its log is kept as %q, not as %q", id.LogStore, want.LogStore),
 			Hint: fmt.Sprintf("start it without --log-store, or run `raftboard log convert --to %s --data-dir %s` before", want.LogStore, d.path)}
 	}
-	if before := d.id; want.Timing != (Timing{}) {
-		if d.id.setTiming(want.Timing); d.id != before {
-			return d.save()
-		}
+	if want.Timing != (Timing{}) {
+		d.id.setTiming(want.Timing)
+	}
+	if d.id != before {
+		return d.save()
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func (c *Config) validateAdvertised() error {
 		case a.told != "" && !dialable(a.told):
 			return &ConfigError{Setting: "advertise", Problem: fmt.Sprintf("other nodes cannot dial %q", a.told),
 				Hint: fmt.Sprintf("%s, or with a port: --advertise-%s HOST:PORT", advertiseHint, a.port)}
-		case a.told == "" && wire.Wildcard(a.listen) && len(c.Join) > 0:
+		case a.told == "" && wire.Wildcard(a.listen) && len(c.Join) > 0 && !c.ManagesCertificates():
 			return &ConfigError{Setting: a.port + "-addr", Problem: a.listen + " stands for all interfaces, so it needs --advertise", Hint: advertiseHint}
 		}
 	}

@@ -83,6 +83,7 @@ func (s *Server) assembleAPI() (err error) {
 	wirepb.RegisterClusterServer(s.grpcServer, cluster)
 	wirepb.RegisterPeerServer(s.grpcServer, &grpcapi.PeerFace{Handler: s.enlist.Handler(), Member: s.member, Service: s.service,
 		Monitor: s.monitor, Metrics: s.metrics})
+	s.assembleEnrollment(cluster, callers)
 	healthpb.RegisterHealthServer(s.grpcServer, s.health)
 	reflection.Register(s.grpcServer)
 	if s.httpListener != nil {

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -60,6 +61,8 @@ type Config struct {
 	// TLS names the certificate of this node, its key, and the authorities that it believes. With them
 	// every port but the admin port speaks TLS; without any, none does. It changes nothing in Auth.
 	TLS certs.Paths
+
+	Enrollment Enrollment
 
 	DrainDelay time.Duration // between "not ready" and handing leadership over
 	Timing     node.Timing   // equal on every node (RAFT P34)
@@ -145,9 +148,10 @@ func (c *Config) Validate() error {
 		return wrong("auth", fmt.Sprintf("%q is not known", c.Auth), "say --auth token, or --auth off to let every caller state its name")
 	case c.RolesByName && c.Auth != AuthOff:
 		return wrong("roles", "with --auth token, roles come from credentials", "leave --roles out, or say --auth off")
-	case c.Auth == AuthToken && c.TLS == (certs.Paths{}):
+	case c.Auth == AuthToken && c.TLS == (certs.Paths{}) && !c.ManagesCertificates():
 		return wrong("auth", "tokens are checked, and without TLS everybody on the way could read and use them",
-			"give --tls-cert, --tls-key and --tls-ca (raftboard cert makes them), or say --auth off to let every caller state its name, on loopback only")
+			"found a cluster with --init, join one with --join STRING (raftboard invite --node prints it), "+
+				"give --tls-cert, --tls-key and --tls-ca (raftboard cert makes them), or say --auth off to let every caller state its name, on loopback only")
 	case c.Name == "":
 		return wrong("node-name", "the node has no name", "give it one; it stays with the data directory")
 	case c.DataDir == "":
@@ -163,7 +167,7 @@ func (c *Config) Validate() error {
 	case c.Nonvoter && c.BootstrapExpect > 0:
 		return wrong("nonvoter", "a founding node has a vote", "leave --bootstrap-expect out to join without one")
 	}
-	if err := c.validateTLS(); err != nil {
+	if err := cmp.Or(c.validateEnrollment(), c.validateTLS()); err != nil {
 		return err
 	}
 	if err := c.Limits.Validate(); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/internal/planted"
 	"raftboard/node"
+	"raftboard/transport/internal/enroll"
 	"raftboard/transport/internal/httpport"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/monitor"
@@ -35,6 +36,7 @@ type Server struct {
 	forward *peer.Forwarder
 	wire    *wire.Wire
 	enlist  *peer.Enlistment
+	renewer *enroll.Renewer // nil unless this node issues its own certificate
 
 	grpcListener, raftListener, adminListener net.Listener
 	grpcServer                                *grpc.Server
@@ -79,11 +81,22 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err := s.listen(); err != nil {
 		return nil, err
 	}
-	s.dir, err = node.OpenDir(cfg.DataDir, node.Want{NodeName: cfg.Name, ClusterName: cfg.ClusterName, LogStore: cfg.LogStore, Timing: cfg.Timing})
+	s.dir, err = node.OpenDir(cfg.DataDir, node.Want{NodeName: cfg.Name, ClusterName: cfg.ClusterName, LogStore: cfg.LogStore, Timing: cfg.Timing,
+		MayRename: cfg.Enrollment.JoinString != ""})
 	if err != nil {
 		return nil, err
 	}
+	if cfg.ManagesCertificates() {
+		if err := s.enroll(ctx); err != nil {
+			return nil, err
+		}
+	}
 	s.assembleMember()
+	if s.wire.Files != nil {
+		if err := s.writeLocalAccess(); err != nil { // a full disk must not keep the node from starting
+			cfg.Logger.Warn("commands on this machine may not find this node by --data-dir", "error", err)
+		}
+	}
 	if err := s.assembleAPI(); err != nil {
 		return nil, err
 	}
@@ -149,6 +162,9 @@ func (s *Server) showHealth() {
 	s.running.Go(func() { s.monitor.WatchHealth(s.ctx, s.health) })
 	if s.wire.Files != nil {
 		s.running.Go(func() { s.wire.Keep(s.ctx) })
+	}
+	if s.renewer != nil {
+		s.running.Go(func() { s.renewer.Run(s.ctx, s.Reload) })
 	}
 }
 
@@ -273,6 +289,9 @@ func (s *Server) HTTPAddr() string {
 	}
 	return s.httpListener.Addr().String()
 }
+
+// AdvertisedAddr is the gRPC address that other nodes and clients are told.
+func (s *Server) AdvertisedAddr() string { return s.member.Self.GrpcAddr }
 
 // NodeID is the id of this node, which is also its Raft address.
 func (s *Server) NodeID() string { return s.member.Self.Id }

@@ -39,6 +39,12 @@ type Dialer func(ctx context.Context, addr string) (net.Conn, error)
 // Trust returns the certificates of the cluster's authorities as PEM. It takes them from the first endpoint that the
 // pinned authority vouches for, and sends no secret.
 func (i Invitation) Trust(ctx context.Context, dial Dialer) ([]byte, error) {
+	_, bundle, err := i.FindNode(ctx, dial)
+	return bundle, err
+}
+
+// FindNode is Trust, and also tells which endpoint answered.
+func (i Invitation) FindNode(ctx context.Context, dial Dialer) (addr string, bundle []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
 	type answer struct {
@@ -57,7 +63,7 @@ func (i Invitation) Trust(ctx context.Context, dial Dialer) ([]byte, error) {
 	for range i.Endpoints {
 		a := <-answers
 		if a.err == nil {
-			return a.bundle, nil
+			return a.addr, a.bundle, nil
 		}
 		if errors.As(a.err, new(unverifiedError)) {
 			kind = ErrOtherCluster
@@ -65,7 +71,7 @@ func (i Invitation) Trust(ctx context.Context, dial Dialer) ([]byte, error) {
 		causes = append(causes, a.addr+": "+a.err.Error())
 	}
 	slices.Sort(causes)
-	return nil, fmt.Errorf("%w: %s", kind, strings.Join(causes, "; "))
+	return "", nil, fmt.Errorf("%w: %s", kind, strings.Join(causes, "; "))
 }
 
 // unverifiedError says that something answers, and why it is not trusted.

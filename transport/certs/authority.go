@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,7 +43,7 @@ func NewAuthority(name string) (*Authority, error) {
 		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(authorityLife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	pair, err := sign(template, nil)
+	pair, err := sign(template, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -67,20 +68,41 @@ func openAuthority(p Pair) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the certificate of the authority: %w", err)
 	}
-	block, _ := pem.Decode(p.Key)
-	if block == nil {
-		return nil, errors.New("the key of the authority is no PEM")
-	}
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	key, err := parseKey(p.Key)
 	if err != nil {
 		return nil, fmt.Errorf("the key of the authority: %w", err)
 	}
-	signer, ok := key.(crypto.Signer)
-	if !ok || !list[0].IsCA {
+	// While one authority replaces another, the file holds both.
+	at := slices.IndexFunc(list, func(c *x509.Certificate) bool {
+		return key.Public().(interface{ Equal(crypto.PublicKey) bool }).Equal(c.PublicKey)
+	})
+	switch {
+	case at < 0:
+		return nil, errors.New("the key of the authority belongs to none of its certificates")
+	case !list[at].IsCA:
 		return nil, errors.New("this certificate cannot issue others")
 	}
-	return &Authority{Pair: p, cert: list[0], key: signer}, nil
+	return &Authority{Pair: p, cert: list[at], key: key}, nil
 }
+
+func parseKey(text []byte) (crypto.Signer, error) {
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return nil, errors.New("it is no PEM")
+	}
+	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	signer, ok := key.(crypto.Signer)
+	if !ok {
+		return nil, errors.New("it cannot sign")
+	}
+	return signer, nil
+}
+
+// Certificate is the one that belongs to the authority's key.
+func (a *Authority) Certificate() *x509.Certificate { return a.cert }
 
 // Request says what a certificate is to be.
 type Request struct {
@@ -88,6 +110,7 @@ type Request struct {
 	Hosts []string      // names and addresses that the node is dialled by
 	Nodes bool          // good for nodes; else for clients only
 	TTL   time.Duration // at most as long as the authority lives
+	Key   []byte        // PEM of the key to keep; nil makes a new one
 }
 
 // ErrNameOfAuthority is why Issue refuses the authority's own name.
@@ -124,12 +147,17 @@ func (a *Authority) Issue(r Request) (Pair, error) {
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	return sign(template, a)
+	return sign(template, a, r.Key)
 }
 
-// sign makes the key and the certificate; without an authority it is its own.
-func sign(template *x509.Certificate, by *Authority) (p Pair, err error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+// sign makes the certificate, and its key unless one is kept; without an authority it is its own.
+func sign(template *x509.Certificate, by *Authority, kept []byte) (p Pair, err error) {
+	var key crypto.Signer
+	if kept != nil {
+		key, err = parseKey(kept)
+	} else {
+		key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	}
 	if err != nil {
 		return p, err
 	}
@@ -137,7 +165,7 @@ func sign(template *x509.Certificate, by *Authority) (p Pair, err error) {
 		return p, err
 	}
 	template.NotBefore = time.Now().Add(-clockSkew)
-	parent, signer := template, crypto.Signer(key)
+	parent, signer := template, key
 	if by != nil {
 		parent, signer = by.cert, by.key
 	}

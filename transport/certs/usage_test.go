@@ -20,7 +20,7 @@ func TestOnlyACertificateThatNamesServerAuthIsANodes(t *testing.T) {
 	ca, err := authority.Write(t.TempDir(), AuthorityName, false)
 	check(err)
 	issue := func(usages ...x509.ExtKeyUsage) Paths {
-		pair, err := sign(&x509.Certificate{DNSNames: []string{"n1"}, NotAfter: time.Now().Add(time.Hour), ExtKeyUsage: usages}, authority)
+		pair, err := sign(&x509.Certificate{DNSNames: []string{"n1"}, NotAfter: time.Now().Add(time.Hour), ExtKeyUsage: usages}, authority, nil)
 		check(err)
 		paths, err := pair.Write(t.TempDir(), "n1", false)
 		check(err)

@@ -145,6 +145,10 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 		return nil, hint.Set(refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "the credential is not known, was revoked, or has expired", ""),
 			hint.New("ask an operator for another one: {token-create}"))
 	}
+	if c.AdmitsNodes {
+		return nil, refusal.New(boardpb.Code_CODE_UNAUTHENTICATED, "this is the secret of a join string, which only lets nodes join",
+			"ask an operator for a login string: `raftboard invite NAME`")
+	}
 	Known(ctx)
 	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)
 }

@@ -94,6 +94,11 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 			budgetWarnings(answer.Memory, answer.Boards), backupWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
+	for _, state := range answer.Nodes {
+		if state.CertificateWarning != "" && state.Id != answer.NodeId {
+			answer.Warnings = append(answer.Warnings, state.CertificateWarning)
+		}
+	}
 	for _, state := range answer.Nodes { // suffrage as this node knows it
 		if slices.Contains(own.Nonvoters, state.Id) {
 			state.Suffrage = "nonvoter"
@@ -181,6 +186,9 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		AdmissionRefused: refused,
 		MemoryBytes:      s.Memory,
 		Backups:          s.Backups.State(),
+	}
+	if s.AdmitsNodes { // nobody watches the end of a certificate that renews itself, so every node's status reports a failure
+		state.CertificateWarning = s.Wire.Warning()
 	}
 	if err := s.Member.Ready(); err != nil {
 		state.Note = err.Error()

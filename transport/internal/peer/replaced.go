@@ -23,5 +23,6 @@ func (e *Enlistment) replacedError() error {
 	}
 	return &node.DirError{Dir: e.dir.Path(),
 		What: fmt.Sprintf("its cluster was replaced by a recovery: %s now belongs to cluster %s", a.addr, refusal.Clip(a.hello.ClusterId, 64)),
-		Hint: "move the directory's contents aside and start again: the node joins as a new member (docs/lost-majority.md)"}
+		Hint: "move the directory's contents aside and start again: the node joins as a new member (docs/lost-majority.md); " +
+			"if it came in by --init or a join string, it needs a new string from `raftboard invite --node`"}
 }

@@ -47,11 +47,18 @@ type Wire struct {
 	troubles rate.Sometimes
 	expiring rate.Sometimes
 	pin      atomic.Pointer[[sha256.Size]byte] // finding the issuer checks signatures, and clients ask for it often
+
+	renewalWarning func() string // nil if an operator renews the files
 }
 
 // New warns at once if the certificate ends soon. Without files, connections are plaintext.
 func New(dial func(context.Context, string) (net.Conn, error), files *certs.Files, logger hclog.Logger) *Wire {
-	w := &Wire{dial: dial, Files: files, logger: logger.Named("tls"),
+	return NewRenewing(dial, files, nil, logger)
+}
+
+// NewRenewing is New for files that the node renews by itself. It warns of what renewalWarning returns, not of an early end.
+func NewRenewing(dial func(context.Context, string) (net.Conn, error), files *certs.Files, renewalWarning func() string, logger hclog.Logger) *Wire {
+	w := &Wire{dial: dial, Files: files, renewalWarning: renewalWarning, logger: logger.Named("tls"),
 		troubles: rate.Sometimes{First: 3, Interval: troubleSaid}, expiring: rate.Sometimes{First: 1, Interval: expirySaid}}
 	w.Reloaded(false, nil)
 	return w
@@ -102,6 +109,9 @@ func (w *Wire) Reloaded(changed bool, err error) {
 
 // Warning says that the own certificate ends soon; "" if it does not.
 func (w *Wire) Warning() string {
+	if w.renewalWarning != nil {
+		return w.renewalWarning()
+	}
 	ends := w.Expires()
 	if ends.IsZero() || time.Until(ends) > expiryNotice {
 		return ""

@@ -29,6 +29,8 @@ import (
 	"raftboard/transport"
 )
 
+const defaultDataDir = "/var/lib/raftboard"
+
 type app struct {
 	g       *cli.Globals
 	console *cli.Console
@@ -53,20 +55,29 @@ type serveFlags struct {
 	minFree   uint64 // MiB
 	hooks     string // directory
 	given     func(flag string) bool
+	joinFile  string
+	managed   bool // the node issues its own certificate
 }
 
 func (a *app) serveCommand() *cobra.Command {
 	f := &serveFlags{cfg: transport.DefaultConfig()}
 	c := cli.Leaf(cli.Verb{Use: "serve", Short: "Run a node of a production cluster",
-		Long: `Start the first nodes with the same --bootstrap-expect, and with each other in --join. Later nodes
-need only --join. Give every node the same three Raft timeouts. docs/deploy.md has the steps.
+		Long: `Start the first node with --init, and the others with --join and a string from raftboard invite --node.
+Such a node renews its own certificate and takes backups. It listens on all interfaces, and its Raft,
+HTTP and admin ports follow that of --grpc-addr. docs/deploy.md has the steps.
 
-The examples start a lone node without credentials, and the first node of three machines.`,
-		Example: `raftboard serve --auth off --bootstrap-expect 1 --data-dir ./data
+With your own certificates, start the first nodes with the same --bootstrap-expect, and with each
+other in --join, as in the last example. Give every node the same three Raft timeouts.`,
+		Example: `raftboard serve --init
+raftboard serve --join rbjoin_...
+raftboard serve --auth off --bootstrap-expect 1 --data-dir ./data
 raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
   --join n2:8970,n3:8970 --tls-cert n1.crt --tls-key n1.key --tls-ca ca.crt`,
 		Args: cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
+			if err := f.enroll(a.console); err != nil {
+				return err
+			}
 			if err := f.finish(); err != nil {
 				return err
 			}
@@ -84,7 +95,11 @@ raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
 				return errors.Join(err, end())
 			}
 			defer closeHooks()
-			return errors.Join(a.serve(ctx, f.cfg, nil), end())
+			var up func(*transport.Server)
+			if f.cfg.Enrollment.Init && !transport.HoldsAuthority(f.cfg.DataDir) {
+				up = f.sayNextStep
+			}
+			return errors.Join(a.serve(ctx, f.cfg, up), end())
 		}})
 	f.declare(c.Flags())
 	return c
@@ -94,17 +109,17 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	cfg := &f.cfg
 	f.given = fs.Changed
 	fs.StringVar(&cfg.Name, "node-name", "", "the name of this node (default: the one in --data-dir, or else the host name)")
-	fs.StringVar(&cfg.DataDir, "data-dir", "/var/lib/raftboard", "keep the log and the snapshots in this directory")
+	fs.StringVar(&cfg.DataDir, "data-dir", defaultDataDir, "keep the log and the snapshots in this directory")
 	fs.StringVar(&cfg.LogStore, "log-store", "", "keep the log as wal or boltdb (default: as found in --data-dir, or else wal)")
 	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients and other nodes on this address")
 	fs.StringVar(&cfg.RaftAddr, "raft-addr", cfg.RaftAddr, "listen for Raft traffic on this address")
 	fs.StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "serve /livez, /readyz, /metrics and /debug/pprof on this address; empty turns it off")
-	declareHTTP(fs, cfg, "off")
+	declareHTTP(fs, cfg, "port 8972 after --init or a join string, or else off")
 	fs.StringVar(&f.advertise, "advertise", "", "the host by which others reach this node (default: that of the listening addresses)")
 	fs.StringVar(&cfg.AdvertiseGRPC, "advertise-grpc", "", "the host:port by which others reach --grpc-addr, if the port differs")
 	fs.StringVar(&cfg.AdvertiseRaft, "advertise-raft", "", "the host:port by which others reach --raft-addr, if the port differs")
 	fs.IntVar(&cfg.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster of this many nodes (default: join an existing one)")
-	fs.StringSliceVar(&cfg.Join, "join", nil, "find the cluster at these gRPC addresses, each host:port or dns:///name:port")
+	f.declareEnrollment(fs)
 	fs.BoolVar(&cfg.Nonvoter, "nonvoter", false, "join as a copy that does not vote")
 	fs.StringVar(&cfg.ClusterName, "cluster-name", "", "name the cluster, and refuse nodes that give another name")
 	declareMaxFeatureLevel(fs, cfg)
@@ -179,7 +194,7 @@ func (f *serveFlags) finish() error {
 		f.cfg.Name = cmp.Or(node.StoredName(f.cfg.DataDir), strings.ToLower(host))
 	}
 	f.cfg.MinFree = f.minFree << 20
-	return f.scheduleBackups(false)
+	return f.scheduleBackups(f.managed)
 }
 
 // openTrace makes the node write down what it applies, if that is asked for. What cannot be
@@ -273,7 +288,10 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if err != nil {
 		return startError(err)
 	}
-	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", cfg.TLS.Cert != "",
+	if cfg.ManagesCertificates() {
+		cfg.AdvertiseGRPC = s.AdvertisedAddr()
+	}
+	cfg.Logger.Info("serving", "grpc", s.GRPCAddr(), "raft", s.RaftAddr(), "admin", s.AdminAddr(), "data", cfg.DataDir, "tls", usesTLS(cfg),
 		"version", cfg.Version, "http", s.HTTPAddr(), "dashboard", dashboardURL(cfg, s.HTTPAddr()))
 	sd.Say("READY=1", "STATUS=serving on "+s.GRPCAddr())
 	signals.of(s)
@@ -318,6 +336,9 @@ func startError(err error) error {
 	var config *transport.ConfigError
 	var dir *node.DirError
 	switch {
+	case errors.Is(err, transport.ErrClusterUnreachable):
+		return &exitcode.Error{Status: exitcode.Unavailable, Msg: "cannot join: " + err.Error(),
+			Hint: "check that its nodes run, have a leader and let this machine reach their ports; raftboard invite --node --address HOST:PORT names another address"}
 	case errors.As(err, &config):
 		return &exitcode.Error{Status: exitcode.Usage, Msg: config.Error(), Hint: config.Hint}
 	case errors.As(err, &dir):
@@ -349,6 +370,8 @@ func serverState(s *transport.Server) string {
 	return text
 }
 
+func usesTLS(cfg transport.Config) bool { return cfg.TLS.Cert != "" || cfg.ManagesCertificates() }
+
 // dashboardURL is where a browser finds the dashboard of a node that listens on addr, or "" without an HTTP port.
 func dashboardURL(cfg transport.Config, addr string) string {
 	bound, port, err := net.SplitHostPort(addr)
@@ -361,7 +384,7 @@ func dashboardURL(cfg transport.Config, addr string) string {
 		host, _, _ = net.SplitHostPort(cfg.AdvertiseGRPC)
 	}
 	scheme := "http://"
-	if cfg.TLS.Cert != "" {
+	if usesTLS(cfg) {
 		scheme = "https://"
 	}
 	return scheme + net.JoinHostPort(cmp.Or(host, "localhost"), port) + "/ui/"

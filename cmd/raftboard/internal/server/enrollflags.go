@@ -1,0 +1,130 @@
+package server
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/internal/hint"
+	"raftboard/internal/invite"
+	"raftboard/transport"
+	"raftboard/transport/certs"
+)
+
+func (f *serveFlags) declareEnrollment(fs *pflag.FlagSet) {
+	e := &f.cfg.Enrollment
+	fs.BoolVar(&e.Init, "init", false, "found a cluster with TLS, tokens, the HTTP port and backups; later starts ignore it")
+	fs.StringSliceVar(&f.cfg.Join, "join", nil,
+		"join with a string from raftboard invite --node (- reads it from standard input), or find the cluster at these gRPC addresses, each host:port or dns:///name:port")
+	fs.StringVar(&f.joinFile, "join-file", "", "read the join string from this file, which keeps it out of process lists")
+	fs.DurationVar(&e.CertTTL, "cert-ttl", 0, "the life of the certificate that this node issues to itself, and renews halfway (default 2160h)")
+	fs.StringSliceVar(&e.CertHosts, "cert-host", nil, "put these names or addresses into that certificate too")
+}
+
+// enroll finds the join string, and gives a node that manages its own certificates the defaults for a network.
+func (f *serveFlags) enroll(console *cli.Console) error {
+	cfg := &f.cfg
+	text, given, err := f.readJoinString(console)
+	if err != nil {
+		return err
+	}
+	if given && (strings.TrimSpace(text) != "" || !transport.HoldsAuthority(cfg.DataDir)) {
+		if _, err := invite.Parse(text, invite.Join); err != nil {
+			return exitcode.Usagef("raftboard invite --node", "%v", err)
+		}
+		cfg.Enrollment.JoinString = text
+	}
+	if given {
+		_ = os.Unsetenv("RAFTBOARD_JOIN") // hooks would inherit it; this cannot fail for a plain name
+	}
+	if f.managed = cfg.ManagesCertificates(); !f.managed {
+		return nil
+	}
+	if !f.given("grpc-addr") {
+		cfg.GRPCAddr = ":8970"
+	}
+	host, port, _ := net.SplitHostPort(cfg.GRPCAddr)
+	first, err := strconv.Atoi(port)
+	if err != nil {
+		return exitcode.Usagef("--grpc-addr :8970", "--grpc-addr %q is not host:port", cfg.GRPCAddr)
+	}
+	// The other ports follow the gRPC port, so one flag moves a second node on the same machine out of the way.
+	for i, other := range []struct {
+		flag, host string
+		addr       *string
+	}{{"raft-addr", host, &cfg.RaftAddr}, {"http-addr", host, &cfg.HTTPAddr}, {"admin-addr", "127.0.0.1", &cfg.AdminAddr}} {
+		next := first + i + 1
+		if first == 0 { // any free port
+			next = 0
+		}
+		if !f.given(other.flag) {
+			*other.addr = net.JoinHostPort(other.host, strconv.Itoa(next))
+		}
+	}
+	return nil
+}
+
+// sayNextStep tells who has just founded a cluster how to get into it.
+func (f *serveFlags) sayNextStep(*transport.Server) {
+	flag := ""
+	if f.cfg.DataDir != defaultDataDir {
+		flag = " --data-dir " + hint.Quote(f.cfg.DataDir)
+	}
+	f.cfg.Logger.Info("this is a new cluster; on this machine, invite its nodes and its people",
+		"nodes", "raftboard invite --node"+flag, "people", "raftboard invite NAME --role operator"+flag)
+}
+
+// readJoinString takes a string out of --join, which also takes addresses. A node that has joined needs none, so its file may be gone.
+func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bool, err error) {
+	cfg, source := &f.cfg, f.joinFile
+	joined := transport.HoldsAuthority(cfg.DataDir)
+	isString := len(cfg.Join) > 0 && (cfg.Join[0] == "-" || mayBeJoinString(strings.Join(cfg.Join, ",")))
+	switch {
+	case isString && (source != "" || len(cfg.Join) > 1):
+		return "", false, exitcode.Usagef("--join STRING", "give one join string, and no addresses or --join-file beside it")
+	case isString && cfg.Join[0] == "-":
+		source, cfg.Join = "-", nil
+	case isString:
+		text, cfg.Join = cfg.Join[0], nil
+		return text, true, nil
+	case source == "": // an empty --join is what a failed $(raftboard invite --node) leaves
+		return "", f.given("join") && len(cfg.Join) == 0 && cfg.Auth == transport.AuthToken && cfg.TLS == (certs.Paths{}) && !cfg.Enrollment.Init, nil
+	}
+	typed := source == "-" && console.StdinTerminal
+	if _, err := os.Stat(source); joined && (typed || source != "-" && errors.Is(err, fs.ErrNotExist)) {
+		return "", false, nil
+	}
+	in, err := console.In.Open(source)
+	if err != nil {
+		return "", false, err
+	}
+	defer func() { _ = in.Close() }() // it was only read
+	limited := bufio.NewReader(userfile.Decoded(io.LimitReader(in, 4*invite.MaxBytes)))
+	end := byte(0)
+	if typed {
+		console.Warn("Paste the join string, and press Enter.")
+		end = '\n'
+	}
+	if text, err = limited.ReadString(end); err != nil && !errors.Is(err, io.EOF) {
+		return "", false, exitcode.Usagef("--join-file FILE", "cannot read the join string from %s: %v", userfile.Label(source), err)
+	}
+	return text, true, nil
+}
+
+// mayBeJoinString also accepts what is left of a cut string, which must not reach the log as an address.
+func mayBeJoinString(text string) bool {
+	if strings.Contains(text, "rbjoin_") || strings.Contains(text, "rblogin_") || strings.HasPrefix(text, "rbt_") {
+		return true
+	}
+	return !strings.Contains(text, ":") && (len(text) > 63 && !strings.Contains(text, ".") || text != strings.ToLower(text))
+}

@@ -1,0 +1,95 @@
+package enroll
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/invite"
+	"raftboard/transport/internal/auth"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// Patience is how long a node tries to reach the cluster of its join string.
+	Patience     = time.Minute
+	admitWithin  = 20 * time.Second // a member may have to remove this node's predecessor
+	pauseBetween = 500 * time.Millisecond
+)
+
+// RefusedError is an answer to a join string that waiting does not change.
+type RefusedError struct{ Why, Hint string }
+
+func (e *RefusedError) Error() string { return e.Why }
+
+// AskToJoin shows a join string to the cluster that it pins. The error is a *RefusedError, or wraps invite.ErrUnreachable.
+func AskToJoin(ctx context.Context, in invite.Invitation, self *wirepb.AdmitRequest, dial invite.Dialer, logger hclog.Logger) (*wirepb.AdmitResponse, error) {
+	// A string that is to replace a node may name that node's address, where this one listens now.
+	all := slices.DeleteFunc(slices.Clone(in.Endpoints), func(addr string) bool { return addr == self.GrpcAddr })
+	if len(all) == 0 {
+		return nil, &RefusedError{"the join string names no node but this one, " + self.GrpcAddr,
+			"get a string from a node that runs, or give this node its own --advertise; the first node of a new cluster takes --init"}
+	}
+	progress := rate.Sometimes{First: 1, Interval: 10 * time.Second}
+	in.Endpoints = all
+	for began := time.Now(); ; {
+		answer, asked, err := askOnce(ctx, in, self, dial)
+		switch {
+		case err == nil || errors.As(err, new(*RefusedError)):
+			return answer, err
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case time.Since(began) >= Patience && errors.Is(err, invite.ErrUnreachable):
+			return nil, err
+		case time.Since(began) >= Patience:
+			return nil, fmt.Errorf("%w: %w", invite.ErrUnreachable, err)
+		}
+		progress.Do(func() { logger.Info("waiting for the cluster of the join string", "why", err.Error()) })
+		// The node that answers first may be cut off from the others, so it sits out the next round.
+		if in.Endpoints = slices.DeleteFunc(slices.Clone(all), func(addr string) bool { return addr == asked }); len(in.Endpoints) == 0 {
+			in.Endpoints = all
+		}
+		if err := concurrent.Sleep(ctx, pauseBetween); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func askOnce(ctx context.Context, in invite.Invitation, self *wirepb.AdmitRequest, dial invite.Dialer) (answer *wirepb.AdmitResponse, asked string, err error) {
+	asked, bundle, err := in.FindNode(ctx, dial)
+	if errors.Is(err, invite.ErrOtherCluster) {
+		return nil, "", &RefusedError{err.Error(), "get a new string with `raftboard invite --node` from the cluster that you mean"}
+	} else if err != nil {
+		return nil, "", err
+	}
+	trusted := x509.NewCertPool()
+	trusted.AppendCertsFromPEM(bundle)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, auth.TokenHeader, "Bearer "+in.Token), admitWithin)
+	defer cancel()
+	err = invite.Call(asked, dial, &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: trusted}, func(cluster wirepb.EnrollmentClient) error {
+		answer, err = cluster.Admit(ctx, self)
+		return err
+	})
+	switch r := refusal.ResultFromError(err); {
+	case err == nil:
+		return answer, asked, nil
+	case r == nil:
+		return nil, asked, fmt.Errorf("%s: %s", asked, status.Convert(err).Message())
+	case r.Code == boardpb.Code_CODE_UNAVAILABLE || r.Code == boardpb.Code_CODE_LIMIT_IN_FLIGHT || r.Code == boardpb.Code_CODE_RATE_LIMITED:
+		return nil, asked, fmt.Errorf("%s: %s", asked, r.Message)
+	default:
+		return nil, asked, &RefusedError{r.Message, r.Hint}
+	}
+}

@@ -1,0 +1,109 @@
+package grpcapi
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc/peer"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
+	"raftboard/transport/certs"
+	"raftboard/transport/internal/auth"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// EnrollmentFace answers the holders of join strings and login strings. Only a node with TLS serves it.
+type EnrollmentFace struct {
+	wirepb.UnimplementedEnrollmentServer
+	Cluster   *ClusterFace
+	Auth      *auth.Authenticator
+	Files     *certs.Files
+	Authority func() (*certs.Authority, error) // nil if the operator keeps the authority's key
+}
+
+// Authorities tells anybody whom this node trusts.
+func (f *EnrollmentFace) Authorities(context.Context, *wirepb.AuthoritiesRequest) (*wirepb.AuthoritiesResponse, error) {
+	return &wirepb.AuthoritiesResponse{Bundle: f.Files.Bundle()}, nil
+}
+
+// Admit hands the authority to the holder of a join string, once the name of its node is free.
+func (f *EnrollmentFace) Admit(ctx context.Context, request *wirepb.AdmitRequest) (*wirepb.AdmitResponse, error) {
+	local := f.Cluster.Member
+	credential, refused := f.Auth.ResolveJoin(ctx)
+	if refused == nil && f.Authority == nil {
+		refused = refusal.NotDone("this node does not hold the authority's key", "ask another node")
+	}
+	if refused != nil {
+		return nil, refusal.StatusOf(refused, nil) // a stranger is not told who leads
+	}
+	authority, err := f.Authority()
+	if err != nil {
+		return nil, refusal.StatusOf(refusal.NotDone("this node cannot read the authority: "+err.Error(), "ask another node"), nil)
+	}
+	answer := &wirepb.AdmitResponse{Bundle: f.Files.Bundle(), AuthorityKey: authority.Key}
+	members := local.Node.Load().View().Cluster().GetNodes()
+	if len(members) == 0 { // a founder records itself a moment after it leads
+		members = []*boardpb.Node{local.Self}
+	}
+	for _, known := range members {
+		if known.Name == request.NodeName {
+			if err := f.freeName(ctx, known, request.GrpcAddr); err != nil {
+				return nil, err
+			}
+		} else if !known.Removed {
+			answer.GrpcAddrs = append(answer.GrpcAddrs, known.GrpcAddr)
+		}
+	}
+	from, _ := peer.FromContext(ctx)
+	f.Cluster.Logger.Info("admitted a node", "node", refusal.Clip(request.NodeName, 64), "from", from.Addr.String(),
+		"credential", credential.Id, "invited_by", credential.Author)
+	return answer, nil
+}
+
+// freeName makes room for a node that comes back without its data. A member is only taken for gone if it is silent and
+// the newcomer has its address: two machines may well share a host name.
+func (f *EnrollmentFace) freeName(ctx context.Context, holder *boardpb.Node, addr string) error {
+	cluster := f.Cluster
+	if !holder.Removed {
+		answers := holder.Id == cluster.Member.Self.Id
+		if !answers {
+			_, err := cluster.Links.State(ctx, holder.Id)
+			answers = err == nil
+		}
+		held := fmt.Sprintf("the name %s belongs to the node at %s", holder.Name, holder.GrpcAddr)
+		switch {
+		case answers:
+			return refusal.StatusOf(refusal.New(boardpb.Code_CODE_EXISTS, held+", which is running",
+				"start this node with another --node-name and an empty --data-dir"), nil)
+		case holder.GrpcAddr != addr:
+			return refusal.StatusOf(refusal.New(boardpb.Code_CODE_EXISTS, held+", which does not answer",
+				fmt.Sprintf("if that node is gone for good, run `raftboard node remove %s --yes` and start this one again", holder.Name)), nil)
+		}
+		cluster.Logger.Warn("removing a silent member, because a node with its name and address joins without its data", "node", holder.Name, "id", holder.Id)
+		if err := f.atLeader(ctx, func(ctx context.Context, n *node.Node) error { return n.Remove(ctx, holder.Id) },
+			func(ctx context.Context, leader wirepb.ClusterClient) error {
+				_, err := leader.Remove(ctx, &wirepb.RemoveRequest{Id: holder.Id})
+				return err
+			}); err != nil {
+			return err
+		}
+	}
+	return f.atLeader(ctx, func(ctx context.Context, n *node.Node) error { return n.Readmit(ctx, holder.Name) },
+		func(ctx context.Context, leader wirepb.ClusterClient) error {
+			_, err := leader.Add(ctx, &wirepb.AddRequest{Name: holder.Name})
+			return err
+		})
+}
+
+// atLeader acts with this node's own authority. What an earlier attempt has done already is not found, which is fine.
+func (f *EnrollmentFace) atLeader(ctx context.Context, here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	err := f.Cluster.once(ctx, &boardpb.Actor{Principal: auth.NodeOperator}, here, there)
+	if refusal.ResultFromError(err).GetCode() == boardpb.Code_CODE_NOT_FOUND {
+		return nil
+	}
+	return err
+}
