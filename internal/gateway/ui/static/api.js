@@ -52,16 +52,29 @@ export function parse(text) {
 const send = (url, init) =>
   fetch(url, { ...init, cache: "no-store", headers: { ...(token() ? { Authorization: `Bearer ${token()}` } : {}), ...init.headers } });
 
+let proxied = false;
+
+/** Whether the answers come through a proxy, which names itself in a header that a node does not send. */
+export const behindProxy = () => proxied;
+
 /** @param {string} url @param {RequestInit} init */
 async function call(url, init) {
+  let detail = "the node did not answer";
   try {
     const response = await send(url, init);
-    const body = parse(await response.text()); // fails on a proxy's error page, which also means that the node is gone
+    proxied = response.headers.has("Server");
+    if (!response.ok && !response.headers.get("Content-Type")?.includes("json")) {
+      if (response.status === 413) {
+        throw new Problem(413, { detail: "a proxy refused the request as too large", hint: "raise its limit on request bodies to 4 MiB" });
+      }
+      detail += `, and a proxy answered ${response.status}`;
+    }
+    const body = parse(await response.text()); // fails on a proxy's error page
     if (!response.ok) throw new Problem(response.status, body);
     return body;
   } catch (error) {
     const hint = init.method && "the action may still have happened, so look before you repeat it";
-    throw error instanceof Problem ? error : new Problem(0, { detail: "the node did not answer", hint });
+    throw error instanceof Problem ? error : new Problem(0, { detail, hint });
   }
 }
 

@@ -1,5 +1,5 @@
 import { inviteAction } from "../actions/invite.js";
-import { post } from "../api.js";
+import { behindProxy, post } from "../api.js";
 import { Action } from "../dialog.js";
 import { isAuthenticated, useSession } from "../live.js";
 import { useState } from "../third_party/hooks.js";
@@ -12,24 +12,29 @@ const snippet = (title, text) => card(title, html`<article><pre>${text}</pre></a
 /** @param {string} text */
 const shellWord = (text) => (/^[\w:/.,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
+/** Such a proxy has its own certificate, and the nodes' addresses may be out of reach behind it. */
+const proxyEndsTLS = () => location.protocol === "https:" && behindProxy();
+
 /** @param {Session} session @param {string} secret */
 function snippets(session, secret) {
   const { board, cluster, counts } = session;
-  const tls = location.protocol === "https:";
+  const needsAuthority = location.protocol === "https:" && !proxyEndsTLS();
+  const throughProxy = { ENDPOINTS: `${location.hostname}:${location.port || 443}`, SERVER_NAME: location.hostname, PROFILE: "none" };
   const authenticated = isAuthenticated(session);
   const variables = {
     ENDPOINTS: cluster?.nodes.map((node) => node.grpc_addr).join(","),
+    ...(proxyEndsTLS() && throughProxy),
     URL: new URL("..", location.href).href.slice(0, -1),
     BOARD: board,
     TOKEN: authenticated && (secret || "YOUR-TOKEN"),
   };
   const environment = [
     ...Object.entries(variables).map(([name, value]) => value && `export RAFTBOARD_${name}=${shellWord(value)}`),
-    tls && `export RAFTBOARD_CACERT="\${RAFTBOARD_CACERT:-ca.crt}"`,
+    needsAuthority && `export RAFTBOARD_CACERT="\${RAFTBOARD_CACERT:-ca.crt}"`,
     // A token file wins over the token, so in an operator's terminal the agent would become an operator.
     authenticated && "unset RAFTBOARD_TOKEN_FILE RAFTBOARD_CERT RAFTBOARD_KEY_FILE",
   ];
-  const curl = ["curl", tls && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
+  const curl = ["curl", needsAuthority && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
   return {
     environment: environment.filter(Boolean).join("\n"),
     curl: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,
@@ -82,7 +87,9 @@ export function Connect() {
   if (!isAuthenticated(session)) return [snippet("First, set the environment", environment), examples, snippet("HTTP", curl)];
   const advice = secret
     ? "The new token is in the environment below. Copy it now: it is shown only once."
-    : "A program such as curl reads no login. It needs a token, the cluster's ca.crt and the environment below. The examples above work with these too.";
+    : proxyEndsTLS()
+      ? "A login goes straight to the nodes. To go through this proxy, use a token and the environment below. The commands need a proxy that passes gRPC on."
+      : "A program such as curl reads no login. It needs a token, the cluster's ca.crt and the environment below. The examples above work with these too.";
   return [
     shortWay(session),
     examples,
