@@ -1,6 +1,9 @@
 package transport_test
 
 import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/tls"
 	"os"
 	"path/filepath"
 	"slices"
@@ -115,6 +118,32 @@ func TestANodeWithoutAScheduleReportsNoBackups(t *testing.T) {
 		_, err := os.Stat(filepath.Join(c.Members[0].Dir, "backups"))
 		if state := localStatus(t, c, 0).Nodes[0].Backups; state != nil || measured || err == nil {
 			t.Errorf("it reports %v; has a metric: %v; has a folder: %v", state, measured, err == nil)
+		}
+	})
+}
+
+func TestNoScheduledBackupHoldsAPrivateKey(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		shared := t.TempDir()
+		e := foundEnrolled(t, 2, func(cfg *transport.Config) { backupsEvery(time.Second, shared)(0, cfg) })
+		time.Sleep(3 * time.Second)
+		e.Kill(0, 1)
+		files, err := filepath.Glob(filepath.Join(shared, "*"))
+		if len(files) != 4 {
+			t.Fatalf("two nodes keep %v (%v), want two files each", files, err)
+		}
+		for _, name := range []string{"ca", "node"} {
+			pair, err := tls.LoadX509KeyPair(e.file(1, name+".crt"), e.file(1, name+".key"))
+			noError(t, err)
+			raw, err := pair.PrivateKey.(*ecdsa.PrivateKey).Bytes() // every binary encoding holds these
+			noError(t, err)
+			for _, file := range files {
+				content, err := os.ReadFile(file)
+				noError(t, err)
+				if bytes.Contains(content, raw) || bytes.Contains(content, bytes.Split(e.read(1, name+".key"), []byte("\n"))[2]) {
+					t.Errorf("%s holds %s.key", file, name)
+				}
+			}
 		}
 	})
 }

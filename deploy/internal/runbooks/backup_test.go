@@ -3,6 +3,7 @@
 package runbooks
 
 import (
+	"os/exec"
 	"testing"
 
 	"raftboard/deploy/internal/machines"
@@ -15,8 +16,12 @@ func TestBackupAndRestore(t *testing.T) {
 	c.wantText(c.Run(asBackup+"https://n1:8972/v1/tokens"), `"ann"`)
 	c.wantText(c.Run(asBackup+"-X DELETE https://n1:8972/v1/tokens/aaaaaaaa"), "forbidden")
 
-	// All machines see /run, so a folder there serves as the storage.
-	const configure = "rclone config create offsite crypt remote=/run/offsite password=secret"
+	rclone, err := exec.LookPath("rclone")
+	if err != nil {
+		t.Fatalf("%v: run this test with tools/deploy.sh", err)
+	}
+	// The machines share /run, so a folder there serves as the storage.
+	configure := "ln -sf " + machines.Quote(rclone) + " /usr/bin/rclone; rclone config create offsite crypt remote=/run/offsite password=secret"
 	c.Run(configure)
 	n2 := c.On("n2")
 	n2.Eventually("raftboard snapshot inspect $(ls /var/lib/raftboard/backups/*.snap | tail -n 1) | grep ^default")
