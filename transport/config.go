@@ -64,6 +64,8 @@ type Config struct {
 
 	Enrollment Enrollment
 
+	KeepMajority bool // see Server.MayStop
+
 	DrainDelay time.Duration // between "not ready" and handing leadership over
 	Timing     node.Timing   // equal on every node (RAFT P34)
 	Limits     Limits

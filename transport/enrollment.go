@@ -178,6 +178,7 @@ func (s *Server) assembleEnrollment(cluster *grpcapi.ClusterFace, callers *auth.
 	face := &grpcapi.EnrollmentFace{Cluster: cluster, Auth: callers, Files: s.wire.Files}
 	if s.renewer != nil {
 		face.Authority, s.monitor.AdmitsNodes = s.renewer.Store.Authority, true
+		s.monitor.CertTTL = s.renewer.TTL
 	}
 	wirepb.RegisterEnrollmentServer(s.grpcServer, face)
 }

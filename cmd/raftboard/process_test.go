@@ -124,7 +124,7 @@ func launchNode(t *testing.T, flags ...string) (*background, string) {
 
 func TestANodeAnswersItsSignals(t *testing.T) {
 	t.Parallel()
-	b, addr := launchNode(t)
+	b, addr := launchNode(t, "--keep-majority") // a lone node has no majority to keep
 	if _, stderr, status := raftboard(t, t.TempDir(), nil, "append", "facts/a", "1", "--endpoints", addr); status != 0 {
 		t.Fatal(stderr)
 	}

@@ -20,6 +20,7 @@ type Now struct {
 	Refused            uint64 // calls, sessions and watches that were not let in
 	LogBytes           uint64
 	CertExpires        time.Time              // of the own certificate; zero without TLS
+	CertTTL            time.Duration          // 0 unless the node renews its own certificate
 	NameOf             func(id string) string // of a node
 	Ready              bool                   // what /readyz answers
 	CAExpires          time.Time              // of the authority behind the own certificate; zero without TLS
@@ -72,6 +73,9 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	o.gauge("raftboard_log_bytes", "Files of the Raft log and its snapshots.", float64(now.LogBytes))
 	if !now.CertExpires.IsZero() {
 		o.gauge("raftboard_tls_cert_expiry_timestamp_seconds", "When this node's certificate ends.", float64(now.CertExpires.Unix()))
+	}
+	if now.CertTTL > 0 {
+		o.gauge("raftboard_tls_cert_ttl_seconds", "The life of a certificate that this node renews itself, when half of it is left.", now.CertTTL.Seconds())
 	}
 	if !now.CAExpires.IsZero() {
 		o.gauge("raftboard_tls_ca_expiry_timestamp_seconds", "When the authority behind this node's certificate expires.", float64(now.CAExpires.Unix()))

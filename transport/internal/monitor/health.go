@@ -110,7 +110,7 @@ func (s *Monitor) Now() metrics.Now {
 	}
 	sessions, watchers, refused := s.Load()
 	return metrics.Now{
-		Ready: s.Member.Ready() == nil, CAExpires: caExpires,
+		Ready: s.Member.Ready() == nil, CAExpires: caExpires, CertTTL: s.CertTTL,
 		Node: s.Member.Node.Load(), Sessions: sessions, Watchers: watchers,
 		Refused:  refused,
 		LogBytes: dirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),

@@ -41,9 +41,11 @@ type Monitor struct {
 	Started time.Time
 	Backups *backups.Schedule // nil if this node takes none
 
-	AdmitsNodes bool // this node holds the key of the authority
+	AdmitsNodes bool          // this node holds the key of the authority
+	CertTTL     time.Duration // 0 unless this node renews its own certificate
 
 	looking        looks
+	toldToStop     atomic.Bool  // see AwaitSpare
 	ExpectedVoters atomic.Int64 // the --bootstrap-expect of a node that joined instead of founding
 }
 
@@ -91,7 +93,7 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 		answer.Nodes = s.AskStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
-			budgetWarnings(answer.Memory, answer.Boards), backupWarnings(answer.Nodes))
+			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), backupWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes {
@@ -204,6 +206,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 	if state.Note == "" {
 		state.Note = cmp.Or(own.Warning, s.surplusNote(own))
 	}
+	state.Note = s.withStopNote(state.Note)
 	state.Term, state.Applied, state.Commit = own.Term, own.Applied, own.Commit
 	state.LastLog, state.FirstLog, state.SnapshotIndex = own.LastLog, own.FirstLog, own.SnapshotIndex
 	if own.LastContact >= 0 {

@@ -132,6 +132,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	fs.BoolVar(&cfg.RolesByName, "roles", false, "with --auth off, "+rolesUsage)
 	fs.BoolVar(&cfg.UnsafeNoAuthOnNetwork, "unsafe-no-auth-on-network", false, "allow --auth off on addresses other than loopback")
 	fs.IntVar(&cfg.Limits.CallsPerSecond, "calls-per-second", 0, "limit each caller to this many calls a second on this node (default: no limit)")
+	fs.BoolVar(&cfg.KeepMajority, "keep-majority", false, "on SIGTERM, go on serving for as long as the cluster needs this node for its majority")
 	fs.DurationVar(&cfg.DrainDelay, "drain-delay", 0, "on SIGTERM, report not ready for this long before handing over")
 	fs.DurationVar(&cfg.Timing.Heartbeat, "heartbeat-timeout", cfg.Timing.Heartbeat, "start an election after this long without hearing from the leader")
 	fs.DurationVar(&cfg.Timing.Election, "election-timeout", cfg.Timing.Election, "start a new election if one has no winner after this long")
@@ -302,6 +303,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	go func() { ended <- s.Wait() }() // ends with the server
 	report := time.NewTicker(5 * time.Second)
 	defer report.Stop()
+	mayStop := s.MayStop(ctx)
 	for {
 		select {
 		case err := <-ended:
@@ -309,7 +311,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 			return endError(err)
 		case <-report.C:
 			sd.Say("STATUS=" + serverState(s))
-		case <-ctx.Done():
+		case <-mayStop:
 			sd.Say("STOPPING=1", "STATUS=draining")
 			cfg.Logger.Info("stopping", "hint", "a second signal ends the process at once")
 			if err := s.Stop(context.WithoutCancel(ctx)); err != nil {

@@ -1,0 +1,120 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/internal/concurrent"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	// toldToStopNote ends the note of a node that waits in AwaitSpare, so that the others do not count on its vote.
+	toldToStopNote = "was told to stop"
+
+	spareEvery = 500 * time.Millisecond
+	// spareSettle outlasts an election, a lost call, and the decision of another node that stops at the same time.
+	spareSettle = 5 * time.Second
+)
+
+// need is how much the cluster depends on the vote of a node that was told to stop.
+type need int
+
+const (
+	needed        need = iota
+	probablySpare      // if that stays so for spareSettle
+	spare
+)
+
+// AwaitSpare returns when stopping this node no longer takes the majority away, or when ctx ends. It calls waits
+// once if it cannot return at once.
+func (s *Monitor) AwaitSpare(ctx context.Context, waits func()) {
+	s.toldToStop.Store(true)
+	lastNeeded := time.Now()
+	for first := true; ; first = false {
+		switch s.need(ctx) {
+		case spare:
+			return
+		case needed:
+			lastNeeded = time.Now()
+		case probablySpare:
+			if time.Since(lastNeeded) >= spareSettle {
+				return
+			}
+		}
+		if first {
+			waits()
+		}
+		if concurrent.Sleep(ctx, spareEvery) != nil {
+			return
+		}
+	}
+}
+
+func (s *Monitor) need(ctx context.Context) need {
+	n := s.Member.Node.Load()
+	if n == nil {
+		return spare
+	}
+	voters := n.Status().Voters
+	if len(voters) == 1 || !slices.Contains(voters, s.Member.Self.Id) { // no wait gives a lone voter a substitute
+		return spare
+	}
+	states := s.AskStates(ctx, voters)
+	i := slices.IndexFunc(states, func(n *wirepb.NodeState) bool { return n.Id == s.Member.Self.Id })
+	self := states[i]
+	return needOf(self, slices.Delete(states, i, i+1), s.Member.Leader() != nil)
+}
+
+// needOf judges by the states of the other voters.
+func needOf(self *wirepb.NodeState, others []*wirepb.NodeState, hasLeader bool) need {
+	var answering, stopping, staying, stoppingLater int
+	for _, n := range others {
+		if n.Role == "unreachable" {
+			continue
+		}
+		answering++
+		if toldToStop(n) {
+			stopping++
+		}
+		switch {
+		case !n.Ready:
+		case !toldToStop(n):
+			staying++
+		case !self.Ready || n.Name < self.Name: // without an order, two nodes would wait for each other
+			stoppingLater++
+		}
+	}
+	switch majority := (len(others)+1)/2 + 1; {
+	case staying >= majority:
+		return spare
+	case staying+stoppingLater >= majority,
+		stopping > 0 && stopping == answering, // somebody stops the whole cluster
+		answering+1 < majority && !hasLeader:  // the majority is already lost, and a wait would only delay the repair
+		return probablySpare
+	}
+	return needed
+}
+
+func toldToStop(n *wirepb.NodeState) bool { return strings.HasSuffix(n.Note, toldToStopNote) }
+
+// withStopNote adds to this node's note that it was told to stop, if it was.
+func (s *Monitor) withStopNote(note string) string {
+	if !s.toldToStop.Load() {
+		return note
+	}
+	return strings.TrimPrefix(note+"; "+toldToStopNote, "; ")
+}
+
+// stopWarnings names the nodes that wait in AwaitSpare.
+func stopWarnings(nodes []*wirepb.NodeState) (warnings []string) {
+	for _, n := range nodes {
+		if n.Ready && toldToStop(n) {
+			warnings = append(warnings, "node "+n.Name+" "+toldToStopNote+", and waits until the cluster can do without its vote: "+
+				"repair the voters that are not ready")
+		}
+	}
+	return warnings
+}
