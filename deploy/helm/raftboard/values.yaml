@@ -9,6 +9,8 @@ image:
 replicas: 3
 # Set this to the new value of replicas to confirm that you have removed them.
 confirmScaleDownTo: 0
+# helm upgrade refuses to begin while the cluster cannot lose a node. Its message names the number that allows that one upgrade.
+confirmRepair: 0
 # If false, the scheduler prefers separate hosts but does not insist on them.
 requireSeparateHosts: false
 clusterDomain: cluster.local
@@ -24,6 +26,16 @@ persistence:
   retention: # Retain or Delete
     whenDeleted: Retain
     whenScaled: Retain
+
+# Every node takes its own backups, in /var/lib/raftboard/backups.
+backups:
+  enabled: true
+  every: 6h
+  keep: 8
+  # Without a size, the backups share the node's volume. To add a volume to an existing release, see docs/kubernetes.md.
+  volume:
+    size: ""
+    storageClass: "" # empty: the cluster's default
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. You need one with Argo CD or `helm template`.

@@ -19,15 +19,16 @@ func helm(values string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// exampleValues returns the first YAML block of a page.
-func exampleValues(t *testing.T, page string) string {
-	_, rest, _ := strings.Cut(readFile(t, "../../../docs/"+page), "```yaml\n")
+// exampleValues returns the first YAML block after a heading of a page.
+func exampleValues(t *testing.T, page, heading string) string {
+	_, rest, _ := strings.Cut(readFile(t, "../../../docs/"+page), "# "+heading+"\n")
+	_, rest, _ = strings.Cut(rest, "```yaml\n")
 	values, _, _ := strings.Cut(rest, "```")
 	return values
 }
 
 func TestTheChartPassesLint(t *testing.T) {
-	if out, err := helm(exampleValues(t, "monitoring.md"), "lint", "--strict"); err != nil {
+	if out, err := helm(exampleValues(t, "monitoring.md", "In Kubernetes"), "lint", "--strict"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 }
@@ -35,9 +36,14 @@ func TestTheChartPassesLint(t *testing.T) {
 func TestValuesReachTheManifests(t *testing.T) {
 	for _, c := range []struct{ values, want, unwanted string }{
 		{"", `"podManagementPolicy":"Parallel" "publishNotReadyAddresses":true "maxUnavailable":1 {"port":8973}
-			"livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/livez" "readinessProbe":{"httpGet":{"path":"/readyz"`, "coreos gateway grafana"},
-		{exampleValues(t, "kubernetes.md"), `"type":"LoadBalancer" "nodeSelector":{"disk":"ssd"} ["serve","--log-level=debug"]`, ""},
-		{exampleValues(t, "monitoring.md"), `ServiceMonitor "release":"prometheus" main/docs/full-disk.md $labels.instance
+			"livenessProbe":{"failureThreshold":6,"httpGet":{"path":"/livez" "readinessProbe":{"httpGet":{"path":"/readyz"
+			"terminationGracePeriodSeconds":604800 "terminationGracePeriodSeconds":60,
+			"RAFTBOARD_BACKUP_EVERY","value":"6h" "RAFTBOARD_BACKUP_KEEP","value":"8"`, `coreos gateway grafana "name":"backups"`},
+		{"backups: {enabled: false}", "", "RAFTBOARD_BACKUP"},
+		{"{backups: {every: 1d, keep: 30, volume: {size: 50Gi, storageClass: cold}}, maintenance: {enabled: true, command: recover, ordinal: 1}}",
+			`"value":"1d" "value":"30" "storage":"50Gi"}},"storageClassName":"cold" "claimName":"backups-x-raftboard-1"`, ""},
+		{exampleValues(t, "kubernetes.md", "Values"), `"type":"LoadBalancer" "nodeSelector":{"disk":"ssd"} ["serve","--log-level=debug"]`, ""},
+		{exampleValues(t, "monitoring.md", "In Kubernetes"), `ServiceMonitor "release":"prometheus" main/docs/full-disk.md $labels.instance
 			up{job=\"x-raftboard-peers\",namespace=\"agents\"}`, `job=\"raftboard\"`},
 		{"{resources: {memory: 1000Mi}, env: {A: 1000000, B: false}, persistence: {storageClass: fast, retention: {whenDeleted: Delete}}}",
 			`"800MiB" "limits":{"memory":"1000Mi"} "value":"1000000" "value":"false" "storageClassName":"fast" "whenDeleted":"Delete"`, ""},
@@ -70,6 +76,15 @@ func TestValuesReachTheManifests(t *testing.T) {
 	}
 }
 
+func TestANewPodIsHeldUnreadyWhereMinReadySecondsIsIgnored(t *testing.T) {
+	for version, held := range map[string]bool{"v1.33.5-gke.100": true, "v1.34.0-gke.100": false} {
+		out, err := helm("", "template", "x", "--kube-version", version)
+		if err != nil || strings.Contains(out, "initialDelaySeconds: 30") != held {
+			t.Errorf("%s: want held %v, got %v\n%s", version, held, err, out)
+		}
+	}
+}
+
 func TestTheChartRefusesBadValues(t *testing.T) {
 	for _, c := range [][2]string{
 		{"replica: 5", "'replica' not allowed"},
@@ -79,6 +94,9 @@ func TestTheChartRefusesBadValues(t *testing.T) {
 		{"maintenance: {command: recover, ordinal: 0}", "needs maintenance.enabled"},
 		{"maintenance: {enabled: true, command: recover}", "set maintenance.ordinal"},
 		{"{maintenance: {enabled: true}, persistence: {retention: {whenScaled: Delete}}}", "would delete every volume"},
+		{"backups: {every: daily}", "/backups/every"},
+		{"backups: {volume: {storageClass: cold}}", "needs backups.volume.size"},
+		{"backups: null", "--reset-then-reuse-values"},
 		{"prometheusRule: {enabled: true}", "set serviceMonitor.enabled"},
 		{"httpRoute: {enabled: true}", "set httpRoute.parentRefs"},
 		{"overrides: {deployment: {}}", "deployment"},

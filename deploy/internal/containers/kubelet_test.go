@@ -32,8 +32,9 @@ type object struct {
 }
 
 type podContainer struct {
-	Args []string
-	Env  []struct {
+	Image string
+	Args  []string
+	Env   []struct {
 		Name, Value string
 		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 	}
@@ -53,9 +54,15 @@ type probe struct{ HTTPGet struct{ Path, Port string } }
 // kubelet stands in for the scheduler, the kubelet, the storage driver and DNS. It does not restart a container that exits.
 type kubelet struct {
 	*site
-	hosts map[string]*machines.Machine // by pod name
-	ready map[string]bool              // by UID, for every pod that it has started
+	hosts    map[string]*machines.Machine // by pod name
+	ready    map[string]bool              // by UID, for every pod that it has started
+	stopping map[string]bool              // by UID, for every pod that it has sent SIGTERM
+	pending  string                       // the name of a pod for which no host has room
+	unready  string                       // the name of a pod whose probes fail, although its node works
 }
+
+// missingTag is the tag of an image that cannot be pulled.
+const missingTag = "missing"
 
 // api calls the API server. A pod may vanish at any time, so only the caller knows whether a refusal matters.
 func (k *kubelet) api(method, path, body string, answer any) {
@@ -78,17 +85,32 @@ func (k *kubelet) syncPods() {
 		name, uid := pod.Metadata.Name, pod.Metadata.UID
 		switch wasReady, started := k.ready[uid]; {
 		case pod.Metadata.DeletionTimestamp != "":
-			if started {
-				// Only a node that was removed from its cluster may exit with an error.
-				k.runtime.Run("container stop " + name + " || grep -q removed /run/containers/" + name + "/log")
+			if !started || k.stop(name, uid) {
+				k.api("DELETE", "pods/"+name, `{"gracePeriodSeconds":0,"preconditions":{"uid":"`+uid+`"}}`, nil)
 			}
-			k.api("DELETE", "pods/"+name, `{"gracePeriodSeconds":0,"preconditions":{"uid":"`+uid+`"}}`, nil)
 		case !started:
-			k.start(pod)
-		case k.hosts[name] != nil && k.probesPass(pod) != wasReady:
+			if name != k.pending && !strings.HasSuffix(pod.Spec.Containers[0].Image, ":"+missingTag) {
+				k.start(pod)
+			}
+		case k.hosts[name] != nil && (name != k.unready && k.probesPass(pod)) != wasReady:
 			k.report(pod, "Running", !wasReady)
 		}
 	}
+}
+
+// stop sends SIGTERM once, and reports whether the container has ended. A node may wait for other pods, so it does not block.
+func (k *kubelet) stop(name, uid string) bool {
+	result := "/run/containers/" + name + "/stopped-" + uid
+	if !k.stopping[uid] {
+		k.stopping[uid] = true
+		// Only a node that was removed from its cluster may exit with an error.
+		k.runtime.Run("(set +e; container stop " + name + " || grep -q removed /run/containers/" + name + "/log; echo $? >" + result + ") &>/dev/null &")
+	}
+	status := strings.TrimSpace(k.runtime.Run("[[ ! -e " + result + " ]] || cat " + result))
+	if status != "" && status != "0" {
+		k.t.Fatalf("SIGTERM did not end %s cleanly", name)
+	}
+	return status == "0"
 }
 
 func (k *kubelet) report(pod object, phase string, ready bool) {

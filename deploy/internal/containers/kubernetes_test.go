@@ -16,7 +16,7 @@ const (
 
 // installChart starts a control plane, and follows the page up to the first token.
 func installChart(t *testing.T) *kubelet {
-	k := &kubelet{site: newSite(t), hosts: map[string]*machines.Machine{}, ready: map[string]bool{}}
+	k := &kubelet{site: newSite(t), hosts: map[string]*machines.Machine{}, ready: map[string]bool{}, stopping: map[string]bool{}}
 	// Shorter waits save minutes, and leave the nodes less time to learn each other's new addresses.
 	// The client names the pods, because nothing here takes a dead address out of the Service.
 	k.run(`control-plane
@@ -39,7 +39,7 @@ func TestTheChartInstallsUpgradesAndRecovers(t *testing.T) {
 	}
 	// The API server refuses this upgrade if the chart's version has leaked into an immutable field.
 	k.run("sed -i 's/^version: .*/version: 99.0.0+next/' deploy/helm/raftboard/Chart.yaml")
-	k.whileWriting(func() { k.follow(kubernetesPage, "Upgrade") })
+	k.whileWriting(k.upgradeWhileAPodFails)
 	for pod, host := range k.hosts {
 		if host.Address == addresses[pod] {
 			t.Errorf("the upgrade did not replace %s", pod)
@@ -56,18 +56,27 @@ func TestTheChartChangesMembersOnlyOnPurpose(t *testing.T) {
 	k := installChart(t)
 	k.refuses("kubectl run unrestricted --image none --dry-run=server", "violates PodSecurity")
 	k.refuses(helmUpgrade+"--set replicas=1", "confirmScaleDownTo=1")
+	k.upgradeBadlyAndRollBack()
 	k.follow(kubernetesPage, "Replace a lost volume")
 	k.awaitThreeVoters()
 	k.follow(kubernetesPage, "Scale down")
 	k.follow(kubernetesPage, "Scale up")
 	k.awaitThreeVoters()
+	k.refuses(helmUpgrade+"--set backups.volume.size=20Gi", "--cascade=orphan")
+	k.follow(kubernetesPage, "A volume for the backups")
+	k.run(`volume=/run/volumes/$(kubectl get pvc backups-raftboard-2 -o 'jsonpath={.metadata.uid}')
+		until raftboard snapshot inspect $volume/*.snap &>/dev/null; do sleep 0.2; done`)
 	for _, service := range []string{"raftboard", "raftboard-peers"} {
 		selected := k.run("kubectl get pods -o name -l $(kubectl get service " + service + " -o wide --no-headers | awk '{print $NF}')")
 		if len(strings.Fields(selected)) != 3 {
 			t.Errorf("the Service %s selects %q", service, selected)
 		}
 	}
-	k.run(helmUpgrade + "--set maintenance.enabled=true,grafanaDashboard.enabled=true,requireSeparateHosts=true,image.pullSecrets={registry}")
+	k.workstation.WriteFile("sidecar.yaml", exampleValues(t, "kubernetes.md", "Copy backups out of the cluster"))
+	admitted := k.run(helmUpgrade + "--values sidecar.yaml --set maintenance.enabled=true,grafanaDashboard.enabled=true,requireSeparateHosts=true,image.pullSecrets={registry}")
+	if strings.Contains(admitted, "PodSecurity") {
+		t.Errorf("the sidecar does not meet the restricted level:\n%s", admitted)
+	}
 	k.run(`kubectl get configmap -l grafana_dashboard=1 -o 'jsonpath={.items[0].data.raftboard\.json}' | cmp - deploy/helm/raftboard/files/dashboard.json`)
 	k.refuses(helmUpgrade+"--set maintenance.enabled=false,replicas=1", "from 3 to 1")
 }

@@ -47,6 +47,11 @@ RAFTBOARD_CERT: /tls/tls.crt
 RAFTBOARD_KEY_FILE: /tls/tls.key
 {{- end }}
 
+{{/* Prints the size of the volume for backups, or nothing. Values that --reuse-values took from an older chart lack it. */}}
+{{- define "raftboard.backupVolumeSize" }}
+{{- (required "the values of the earlier chart lack backups: upgrade with --reset-then-reuse-values instead of --reuse-values" .Values.backups).volume.size }}
+{{- end }}
+
 {{- define "raftboard.nodeEnv" -}}
 {{- $domain := include "raftboard.peerDomain" . }}
 {{- $peers := list }}
@@ -69,6 +74,13 @@ RAFTBOARD_HTTP_ADDR: ":8972"
 RAFTBOARD_ADMIN_ADDR: ":8973"
 # The Service needs a moment to drop a pod that stops.
 RAFTBOARD_DRAIN_DELAY: 5s
+# The controller deletes the next pod of a rollout even while an earlier one is down, so the node itself must wait.
+RAFTBOARD_KEEP_MAJORITY: true
+{{- if (.Values.backups).enabled }}
+RAFTBOARD_BACKUP_EVERY: {{ .Values.backups.every }}
+RAFTBOARD_BACKUP_KEEP: {{ .Values.backups.keep }}
+RAFTBOARD_BACKUP_DIR: /var/lib/raftboard/backups
+{{- end }}
 RAFTBOARD_TLS_CA: /tls/ca.crt
 RAFTBOARD_TLS_CERT: /tls/tls.crt
 RAFTBOARD_TLS_KEY: /tls/tls.key
@@ -98,13 +110,20 @@ startupProbe:
   periodSeconds: 2
   timeoutSeconds: 5
   failureThreshold: 150
+  terminationGracePeriodSeconds: 60
 # /livez needs no majority, so a partition does not get the survivors killed.
 livenessProbe:
   httpGet: {path: /livez, port: admin}
   timeoutSeconds: 5
   failureThreshold: 6
+  # A node that hangs must not get the pod's long grace period.
+  terminationGracePeriodSeconds: 60
 readinessProbe:
   httpGet: {path: /readyz, port: admin}
+  {{- if semverCompare "<1.34.0-0" .Capabilities.KubeVersion.Version }}
+  # These versions ignore minReadySeconds in a StatefulSet whose pods start in parallel.
+  initialDelaySeconds: 30
+  {{- end }}
   periodSeconds: 2
   timeoutSeconds: 5
 resources:
@@ -112,6 +131,9 @@ resources:
   limits: {memory: {{ .Values.resources.memory }}}
 volumeMounts:
   - {name: data, mountPath: /var/lib/raftboard}
+  {{- if include "raftboard.backupVolumeSize" . }}
+  - {name: backups, mountPath: /var/lib/raftboard/backups}
+  {{- end }}
   - {name: tls, mountPath: /tls, readOnly: true}
   - {name: tmp, mountPath: /tmp}
 {{- end }}

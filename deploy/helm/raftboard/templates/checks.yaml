@@ -12,9 +12,34 @@
   {{- if and (lt $replicas $members) (ne $confirmed $replicas) }}
     {{- fail (printf "going from %d to %d replicas can lose the majority: first run `raftboard node remove` for %s-%d and every later pod, then set confirmScaleDownTo=%d" $members $replicas $name $replicas $replicas) }}
   {{- end }}
+
+  {{- $hasVolume := false }}
+  {{- range .spec.volumeClaimTemplates }}{{ $hasVolume = or $hasVolume (eq .metadata.name "backups") }}{{ end }}
+  {{- if eq $hasVolume (include "raftboard.backupVolumeSize" $ | empty) }}
+    {{- fail (printf "Kubernetes does not let an upgrade add or drop backups.volume: first run `kubectl delete statefulset %s --cascade=orphan`, and follow \"A volume for the backups\" in docs/kubernetes.md" $name) }}
+  {{- end }}
+
+  {{- /* A rollout begins with the last pod. Nodes of earlier releases do not wait for the majority, so only this protects them. */}}
+  {{- $pods := int .spec.replicas }}
+  {{- $unready := list }}
+  {{- range until $pods }}
+    {{- $pod := lookup "v1" "Pod" $.Release.Namespace (print $name "-" .) }}
+    {{- $ready := false }}
+    {{- range dig "status" "conditions" list $pod }}{{ $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}{{ end }}
+    {{- if or (not $ready) (dig "metadata" "deletionTimestamp" "" $pod) }}{{ $unready = append $unready (print $name "-" .) }}{{ end }}
+  {{- end }}
+  {{- $rolls := and (ge $replicas $pods) (not $.Values.maintenance.enabled) }}
+  {{- $needsLast := and $unready (eq (len $unready) (div $pods 2 | int)) (not (has (print $name "-" (sub $pods 1)) $unready)) }}
+  {{- if and $rolls $needsLast (ne (int $.Values.confirmRepair) $.Release.Revision) }}
+    {{- fail (printf "%s %s not ready, so the cluster cannot lose another node: wait, or see `kubectl describe pod %s`. If this upgrade is the repair, add --set confirmRepair=%d, and follow \"Upgrade while a pod is down\" in docs/kubernetes.md" (join " and " $unready) (len $unready | plural "is" "are") (first $unready) $.Release.Revision) }}
+  {{- end }}
 {{- end }}
 {{- if and $confirmed (ne $confirmed $replicas) }}
   {{- fail "confirmScaleDownTo differs from replicas: set it to 0, so that it cannot confirm a later change" }}
+{{- end }}
+
+{{- if and (not (include "raftboard.backupVolumeSize" .)) .Values.backups.volume.storageClass }}
+  {{- fail "backups.volume.storageClass needs backups.volume.size, without which the backups share the node's volume" }}
 {{- end }}
 
 {{- with .Values.maintenance }}

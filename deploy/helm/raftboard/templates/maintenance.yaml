@@ -6,6 +6,9 @@
 {{- $_ := set $container "args" (splitList " " .Values.maintenance.command | compact) }}
 {{- $pod := include "raftboard.overridden" (list . "podSpec" (dict "restartPolicy" "Never" "containers" (list $container))) | fromYaml }}
 {{- $_ = set $pod "volumes" (append $pod.volumes (dict "name" "data" "persistentVolumeClaim" (dict "claimName" (print "data-" $node)))) }}
+{{- if include "raftboard.backupVolumeSize" . }}
+{{- $_ = set $pod "volumes" (append $pod.volumes (dict "name" "backups" "persistentVolumeClaim" (dict "claimName" (print "backups-" $node)))) }}
+{{- end }}
 apiVersion: batch/v1
 kind: Job
 spec:

@@ -1,5 +1,6 @@
 {{- define "raftboard.nodePod" }}
-terminationGracePeriodSeconds: 60
+# A node that the majority needs keeps running for up to a week, which leaves time to repair the others.
+terminationGracePeriodSeconds: 604800
 containers:
   - {{ include "raftboard.overridden" (list . "container" dict) | nindent 4 }}
 {{- $nodes := dict "matchLabels" (include "raftboard.nodeLabels" . | fromYaml) | toJson }}
@@ -16,6 +17,20 @@ affinity:
       {{- end }}
 {{- end }}
 
+{{- /* Takes (list NAME VALUES), where the values have a size and a storageClass. */}}
+{{- define "raftboard.claim" -}}
+- apiVersion: v1
+  kind: PersistentVolumeClaim
+  metadata: {name: {{ first . }}}
+  spec:
+    accessModes: [ReadWriteOnce]
+    {{- with (last .).storageClass }}
+    storageClassName: {{ quote . }}
+    {{- end }}
+    resources:
+      requests: {storage: {{ (last .).size }}}
+{{- end }}
+
 {{- define "raftboard.statefulSet" }}
 {{- $stopped := .Values.maintenance.enabled }}
 apiVersion: apps/v1
@@ -29,7 +44,8 @@ spec:
   serviceName: {{ include "raftboard.name" . }}-peers
   # No node is ready without the others, so an ordered start would never get past the first.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # Without a partition, a broken pod that an operator deletes during a rollout could come back with the old values.
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   # DNS caches should forget a pod's old address before the next pod stops.
   minReadySeconds: 30
   persistentVolumeClaimRetentionPolicy:
@@ -42,16 +58,10 @@ spec:
       labels: {{ include "raftboard.nodeLabels" . | nindent 8 }}
     spec: {{ include "raftboard.overridden" (list . "podSpec" (include "raftboard.nodePod" . | fromYaml)) | nindent 6 }}
   volumeClaimTemplates:
-    - apiVersion: v1
-      kind: PersistentVolumeClaim
-      metadata: {name: data}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ .Values.persistence.size }}}
+    {{- include "raftboard.claim" (list "data" .Values.persistence) | nindent 4 }}
+    {{- if include "raftboard.backupVolumeSize" . }}
+    {{- include "raftboard.claim" (list "backups" .Values.backups.volume) | nindent 4 }}
+    {{- end }}
 {{- end }}
 {{- include "raftboard.resource" (list . "statefulSet" "") }}
 
