@@ -169,7 +169,7 @@ func (p *Port) Drain(ctx context.Context) {
 }
 
 func (p *Port) Close() {
-	if p == nil {
+	if p == nil || p.server == nil { // a start can fail before Open
 		return
 	}
 	_ = p.server.Close() // it fails only on a listener that is closed already
