@@ -78,7 +78,8 @@ func TestEveryValueOfTheEnvironmentFileIsAccepted(t *testing.T) {
 			if err := f.Value.Set(value); err != nil {
 				t.Errorf("%s=%s: %v", name, value, err)
 			}
-			if kind := f.Value.Type(); (kind == "duration" || kind == "uint64") && f.Value.String() != f.DefValue {
+			withInit := strings.Contains(f.Usage, "(default: "+value+" with --init")
+			if kind := f.Value.Type(); (kind == "duration" || kind == "uint64") && f.Value.String() != f.DefValue && !withInit {
 				t.Errorf("%s=%s, but the default is %s", name, value, f.DefValue)
 			}
 		}

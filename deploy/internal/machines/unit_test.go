@@ -20,6 +20,6 @@ func TestTheUnitRestartsACrashedNodeButNotAMisconfiguredOne(t *testing.T) {
 	m.Eventually("journalctl | grep SIGHUP")
 
 	m.Run(`sed -i 's/^RestartSec=.*/RestartSec=0.1/' /usr/lib/systemd/system/raftboard.service
-		cp /var/lib/standins/pid killed; systemctl kill -s KILL raftboard`)
+		cp /var/lib/standins/pid killed; systemctl kill -s QUIT raftboard`) // Go ends as it does after a panic
 	m.Eventually("[[ $(</var/lib/standins/pid) != $(<killed) ]]; raftboard status --check")
 }
