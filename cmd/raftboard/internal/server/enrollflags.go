@@ -26,7 +26,7 @@ func (f *serveFlags) declareEnrollment(fs *pflag.FlagSet) {
 	fs.BoolVar(&e.Init, "init", false, "found a cluster with TLS, tokens, the HTTP port and backups; later starts ignore it")
 	fs.StringSliceVar(&f.cfg.Join, "join", nil,
 		"join with a string from raftboard invite --node (- reads it from standard input), or find the cluster at these gRPC addresses, each host:port or dns:///name:port")
-	fs.StringVar(&f.joinFile, "join-file", "", "read the join string from this file, which keeps it out of process lists")
+	fs.StringVar(&f.joinFile, "join-file", "", "read the join string from this file, which keeps it out of process lists; --init then applies only while the file is missing")
 	fs.DurationVar(&e.CertTTL, "cert-ttl", 0, "the life of the certificate that this node issues to itself, and renews halfway (default 2160h)")
 	fs.StringSliceVar(&e.CertHosts, "cert-host", nil, "put these names or addresses into that certificate too")
 }
@@ -34,6 +34,14 @@ func (f *serveFlags) declareEnrollment(fs *pflag.FlagSet) {
 // enroll finds the join string, and gives a node that manages its own certificates the defaults for a network.
 func (f *serveFlags) enroll(console *cli.Console) error {
 	cfg := &f.cfg
+	if cfg.Enrollment.Init && f.joinFile != "" && f.joinFile != "-" {
+		// Where the flags cannot change, as in a compose file, the file keeps a wiped founder from founding a second cluster.
+		if _, err := os.Lstat(f.joinFile); errors.Is(err, fs.ErrNotExist) {
+			f.joinFile = ""
+		} else {
+			cfg.Enrollment.Init = false
+		}
+	}
 	text, given, err := f.readJoinString(console)
 	if err != nil {
 		return err
