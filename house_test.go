@@ -109,6 +109,7 @@ func mayImport() map[string][]string {
 		"internal/planted": {}, // it knows no room of the product
 		"internal/hint":    {"fsm/pb"},
 		"deploy":           {},
+		"internal/profile": {"transport/certs"},
 		"internal/invite":  {"transport/pb", "transport/certs"},
 		"internal":         {"client", "fsm/pb", "transport/pb"}, // shared code sees a board only as a client does
 

@@ -94,6 +94,7 @@ start_node() {
   binary=$(realpath "${RAFTBOARD_BIN:-$work/raftboard}")
   [ -n "${RAFTBOARD_BIN:-}" ] || go build -o "$binary" ./cmd/raftboard
   unset "${!RAFTBOARD_@}"
+  export RAFTBOARD_CONFIG_DIR=$work/config # so that no test finds the developer's profiles
 
   touch "$work/node.log"
   "$binary" dev --grpc-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 >"$work/node.log" 2>&1 &

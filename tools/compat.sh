@@ -15,6 +15,9 @@ cd "$(dirname "$0")/.."
 testdata=deploy/internal/compat/testdata
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+# The released tests know nothing of profiles, and must not find the developer's.
+unset RAFTBOARD_PROFILE
+export RAFTBOARD_CONFIG_DIR=$scratch/config
 
 # once PATH COMMAND... has COMMAND make the file or directory that its last argument names, and keeps that as PATH.
 once() {

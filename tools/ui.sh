@@ -36,7 +36,7 @@ prepare_browser() {
   binary=$(realpath "${RAFTBOARD_BIN:-$work/raftboard}")
   [ -n "${RAFTBOARD_BIN:-}" ] || go build -o "$binary" ./cmd/raftboard
   unset "${!RAFTBOARD_@}"
-  export UI_BINARY=$binary
+  export UI_BINARY=$binary RAFTBOARD_CONFIG_DIR=$work/config
   cd "$work"
 }
 

@@ -71,13 +71,15 @@ func lines() map[string]string {
 		"node demote": "node demote n", "node step-down": "node step-down", "node settings": "node settings grace=1s",
 		"snapshot save": "snapshot save s.snap", "snapshot restore": "snapshot restore s.snap --yes", "board import": "board import x.jsonl --yes",
 		"token create": "token create w1", "token list": "token list", "token revoke": "token revoke abcdefgh", "token whoami": "token whoami",
+		"invite": "invite w1",
 	}
 }
 
 // offline verbs need no node.
 func offline(name string) bool {
 	switch name {
-	case "serve", "dev", "bench", "demo", "demo-node", "demo-worker", "version", "completion", "docs", "snapshot inspect", "log convert", "recover", "board replay", "no-help", "cert ca", "cert ensure", "cert issue", "cert show", "mcp config":
+	case "serve", "dev", "bench", "demo", "demo-node", "demo-worker", "version", "completion", "docs", "snapshot inspect", "log convert", "recover", "board replay", "no-help", "cert ca", "cert ensure", "cert issue", "cert show", "mcp config",
+		"login", "logout", "profile list", "profile use", "profile show": // login takes its addresses from the string
 		return true
 	}
 	return false

@@ -45,6 +45,10 @@ type everyFlagIsRun struct{ *testing.M }
 
 func (m everyFlagIsRun) Run() int {
 	flag.Parse()
+	// No process of a test may find the developer's profiles. Nothing can be created below this name.
+	if err := cmp.Or(os.Unsetenv("RAFTBOARD_PROFILE"), os.Setenv("RAFTBOARD_CONFIG_DIR", os.DevNull)); err != nil {
+		panic(err)
+	}
 	for _, filter := range []string{"test.run", "test.skip", "test.list"} {
 		if flag.Lookup(filter).Value.String() != "" {
 			return m.M.Run()

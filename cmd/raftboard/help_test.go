@@ -79,10 +79,11 @@ func TestEveryFlagIsExplainedByAPhrase(t *testing.T) {
 }
 
 // onlyParsed names the commands whose examples run until they are stopped, put load on the machine,
-// or need other nodes or a stopped one.
+// or need other nodes or a stopped one, or a cluster with TLS.
 func onlyParsed(cmd *cobra.Command) bool {
 	return slices.Contains([]string{"dev", "serve", "demo", "bench", "watch", "recover", "log", "log convert",
-		"node add", "node remove", "node promote", "node demote", "node step-down"}, strings.TrimPrefix(cmd.CommandPath(), "raftboard "))
+		"node add", "node remove", "node promote", "node demote", "node step-down",
+		"invite", "login", "logout", "profile", "profile use", "profile show"}, strings.TrimPrefix(cmd.CommandPath(), "raftboard "))
 }
 
 func TestExamplesThatCannotRunHereParse(t *testing.T) {

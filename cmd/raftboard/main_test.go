@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -68,7 +69,7 @@ func start(ts *testscript.TestScript, args ...string) *child {
 	cmd := exec.Command(self, args...)
 	cmd.Args[0] = "raftboard"
 	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "TMPDIR="+ts.Getenv("TMPDIR"), "HOME="+ts.Getenv("WORK"),
-		"RAFTBOARD_AUTH="+ts.Getenv("RAFTBOARD_AUTH"), "TZ="+ts.Getenv("TZ"))
+		"RAFTBOARD_AUTH="+ts.Getenv("RAFTBOARD_AUTH"), "TZ="+ts.Getenv("TZ"), "RAFTBOARD_CONFIG_DIR="+cmp.Or(ts.Getenv("RAFTBOARD_CONFIG_DIR"), os.DevNull))
 	stderr, err := cmd.StderrPipe()
 	ts.Check(err)
 	ts.Check(cmd.Start())

@@ -90,7 +90,8 @@ func offers(t *testing.T) []offer {
 
 func commandOffer() offer {
 	// These commands run a node, work on local files, or drive other operations.
-	local := []string{"bench", "board replay", "cert", "completion", "demo", "dev", "log", "mcp config", "recover", "serve", "snapshot inspect", "version"}
+	local := []string{"bench", "board replay", "cert", "completion", "demo", "dev", "log", "login", "logout", "mcp config", "profile", "recover",
+		"serve", "snapshot inspect", "version"}
 	o := offer{column: "command", options: map[string][]string{}}
 	var walk func(*cobra.Command, bool)
 	walk = func(c *cobra.Command, exempt bool) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/cmd/raftboard/internal/access"
 	"raftboard/cmd/raftboard/internal/agents"
 	"raftboard/cmd/raftboard/internal/boards"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -61,13 +62,15 @@ raftboard results 'claims/*'`,
 		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote), team.Commands(a.g, a.console, a.remote),
 		agents.Commands(a.g, a.console, a.remote, version()), boards.Commands(a.g, a.console, a.remote),
 		cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()),
-		manual.Commands(a.console, version()),
+		access.Commands(a.g, a.console, a.remote), manual.Commands(a.console, version()),
 	) {
 		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "set": {"put"}, "delete": {"rm", "remove"},
 			"cancel": {"abort", "kill"}, "retry": {"requeue"}, "edit": {"assign"}, "queue": {"pause", "resume"},
-			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}}[c.Name()]
+			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}, "invite": {"join"}}[c.Name()]
 		root.AddCommand(c)
 	}
+	a.g.DeclareDataDir(root, "invite", "status", "token", "node", "snapshot")
+	cli.CompleteFlag(root, "profile", access.CompleteProfiles)
 	cli.AllowDays(root)
 	root.SetVersionTemplate(manual.VersionLine(version()) + "\n")
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})

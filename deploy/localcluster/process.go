@@ -51,9 +51,9 @@ func Spawn(binary, dir, name string, args ...string) (*Process, error) {
 	return p, nil
 }
 
-// ownEnv is the environment without what would configure a command.
+// ownEnv is the environment without what would configure a command, be it a variable or the user's profile.
 func ownEnv() []string {
-	var out []string
+	out := []string{"RAFTBOARD_PROFILE=none"}
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "RAFTBOARD_") && !strings.HasPrefix(v, "NOTIFY_SOCKET=") {
 			out = append(out, v)

@@ -1,7 +1,6 @@
 package jsonform
 
 import (
-	"slices"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -13,8 +12,11 @@ func Credentials(all []*boardpb.Credential, now int64) Object {
 }
 
 func credentialObject(c *boardpb.Credential, now int64) Object {
-	o := Obj("id", c.Id, "principal", c.Principal, "roles", slices.Clip(RolesOf(c)), "state", CredentialState(c, now))
+	o := Obj("id", c.Id, "principal", c.Principal, "roles", append([]string{}, RolesOf(c)...), "state", CredentialState(c, now))
 	o.AddSet("certificate", c.Certificate)
+	if c.AdmitsNodes {
+		o.Add("admits_nodes", true)
+	}
 	addScope(&o, c, now)
 	o.Add("author", c.Author)
 	o.AddSet("time", Time(c.WallMs))

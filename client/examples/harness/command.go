@@ -26,7 +26,8 @@ func (h *Host) Run(ctx context.Context, args ...string) error {
 	cmd.Args[0] = "raftboard" // under this name a test binary of the command line is one
 	cmd.Dir, cmd.Stdout, cmd.Stderr = h.home, os.Stdout, os.Stdout
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RAFTBOARD_") }),
-		"RAFTBOARD_ENDPOINTS="+strings.Join(h.endpoints, ","), "RAFTBOARD_BOARD="+h.Board.Name(), "RAFTBOARD_AS="+itself, "RAFTBOARD_TIMEOUT=1m")
+		"RAFTBOARD_ENDPOINTS="+strings.Join(h.endpoints, ","), "RAFTBOARD_BOARD="+h.Board.Name(), "RAFTBOARD_AS="+itself, "RAFTBOARD_TIMEOUT=1m",
+		"RAFTBOARD_PROFILE=none")
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%s: %w", line, err)
 	}

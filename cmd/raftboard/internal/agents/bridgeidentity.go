@@ -27,7 +27,7 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 	}
 	identity := []string{"as", "token", "token-file", "cert", "key"}
 	hasCredential := cli.Getenv("RAFTBOARD_TOKEN")+cli.Getenv("RAFTBOARD_TOKEN_FILE")+cli.Getenv("RAFTBOARD_CERT") != ""
-	for _, name := range append(identity, "board", "cacert", "server-name") {
+	for _, name := range append(identity, "board", "cacert", "server-name", "profile") {
 		f := fs.Lookup(name)
 		_, passed := os.LookupEnv(cli.VariableOf(f))
 		value := cli.Getenv(cli.VariableOf(f))

@@ -61,9 +61,12 @@ board, name and credentials from the worker's variables, whatever its own flags 
 			if err = cmp.Or(o.check(c.Flags()), err); err != nil {
 				return err
 			}
+			if err := a.remote.SignIn(); err != nil {
+				return err
+			}
 			if item != nil {
 				o.agent = ""
-			} else if a.g.As+o.agent+a.g.Token+a.g.TokenFile+a.g.TLS.Cert == "" {
+			} else if a.g.As+o.agent == "" && !a.g.HasCredential() {
 				user, err := a.g.WhoAmI()
 				if err != nil {
 					return err
@@ -75,6 +78,9 @@ board, name and credentials from the worker's variables, whatever its own flags 
 				return err
 			}
 			cfg.Name, cfg.User = "raftboard-mcp/"+a.version, cmp.Or(a.g.AsName(), o.agent, cfg.User)
+			if err := a.remote.FollowMembers(ctx, cfg); err != nil {
+				return err
+			}
 			if a.console.StdinTerminal {
 				a.console.Warn("waiting for MCP messages; to connect an agent, run: raftboard mcp config --help")
 			}

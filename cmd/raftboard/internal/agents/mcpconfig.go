@@ -18,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/internal/mcpconfig"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/internal/hint"
+	"raftboard/internal/profile"
 	"raftboard/internal/workpath"
 )
 
@@ -35,8 +36,8 @@ func (a *app) mcpConfigCommand() *cobra.Command {
 	}
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "config " + strings.Join(hosts, "|"), Short: "Print the configuration that connects an agent's host",
-		Long: `The host then starts the bridge with this command's endpoints, board, name and certificates. No
-token is printed: the configuration refers to RAFTBOARD_TOKEN or --token-file. It lets the agent use
+		Long: `The host then starts the bridge with this command's profile, endpoints, board, name and certificates. No
+token is printed: the configuration refers to the profile, RAFTBOARD_TOKEN or --token-file. It lets the agent use
 the board's tools without asking, except in Claude Code, which needs --allowedTools=mcp__raftboard.`,
 		Example: `raftboard mcp config claude-code --as scout --merge
 raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
@@ -61,6 +62,9 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	err := o.check(fs)
 	if err == nil && a.g.As != "" {
 		_, err = a.g.WhoAmI()
+	}
+	if err == nil && !strings.HasPrefix(o.url, "http://") { // a profile's cluster has TLS
+		err = a.remote.SignIn()
 	}
 	server := mcpconfig.Server{Token: a.g.Token != "" && a.g.TokenFile == ""}
 	switch {
@@ -100,7 +104,9 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	if host.Name == "gemini" {
 		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or export GEMINI_CLI_TRUST_WORKSPACE=true")
 	}
-	if server.Token {
+	if p := a.g.ProfileInUse(); server.Token && p != nil && a.g.TokenFile == p.TokenFile() {
+		a.console.Warn("the host cannot read the profile %s, so before you start it: export RAFTBOARD_TOKEN=$(cat %s)", p.Name, hint.Quote(p.TokenFile()))
+	} else if server.Token {
 		a.console.Warn("export RAFTBOARD_TOKEN before you start the host")
 	}
 	if o.url != "" && a.g.TLS.CA != "" {
@@ -162,6 +168,9 @@ func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 		return nil, err
 	}
 	command := []string{binary, "mcp"}
+	if name := a.profileToPin(); name != "" {
+		command = append(command, "--profile", name)
+	}
 	for _, name := range []string{"endpoints", "board", "as", "agent", "toolsets", "timeout", "server-name", "cacert", "cert", "key", "token-file"} {
 		value := fs.Lookup(name).Value.String()
 		if !fs.Changed(name) || value == "" {
@@ -178,6 +187,17 @@ func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 		command = append(command, "--"+name, value)
 	}
 	return command, nil
+}
+
+// profileToPin keeps an agent with this cluster when its user switches profiles. A user without profiles needs no pin.
+func (a *app) profileToPin() string {
+	if p := a.g.ProfileInUse(); p != nil {
+		return p.Name
+	}
+	if names, _ := profile.UserStore().Names(); len(names) > 0 || a.g.Typed("profile") {
+		return profile.None
+	}
+	return ""
 }
 
 func (a *app) httpServer(o mcpConfigOptions) (mcpconfig.Server, error) {

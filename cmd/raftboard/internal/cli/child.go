@@ -12,19 +12,33 @@ import (
 
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/profile"
 )
 
 // CommandStopped ends the explanation of why a child did not run to its end.
 const CommandStopped = "; the command was stopped"
 
-// ConnectionEnv lets another process reach the same board under the same name.
+// ConnectionEnv lets another process reach the same board under the same name. It spells out what the profile gave, and
+// turns profiles off, so that a later login or switch cannot send a worker's commands to another cluster.
 func (g *Globals) ConnectionEnv() []string {
 	as := g.As
-	if as == "" && g.Token+g.TokenFile+g.TLS.Cert == "" { // HTTP does not know the system's user
+	if as == "" && !g.HasCredential() { // HTTP does not know the system's user
 		as, _ = g.WhoAmI() // the connection has checked it
 	}
-	return append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","))
+	env := append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as,
+		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","), profile.Variable+"="+profile.None)
+	if urls := g.ProfileURLs(); urls != "" && Getenv("RAFTBOARD_URL") == "" {
+		env = append(env, "RAFTBOARD_URL="+urls)
+	}
+	return env
+}
+
+// ProfileURLs are those of the profile, with commas, if the command calls the profile's nodes.
+func (g *Globals) ProfileURLs() string {
+	if !g.login.endpoints {
+		return ""
+	}
+	return strings.Join(g.login.profile.URLs, ",")
 }
 
 // StartGuard starts the process that cleans up if this one is killed.

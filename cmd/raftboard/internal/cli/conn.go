@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +24,8 @@ type Remote struct {
 	g       *Globals
 	console *Console
 	version string
+
+	stopFollowing func() // see followMembers
 }
 
 // NewRemote does not connect. The nodes will see version in the client's name.
@@ -47,7 +50,7 @@ func (rem *Remote) Connect(ctx context.Context) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := reach(ctx, rem.g.Endpoints); err != nil {
+	if err := rem.reach(ctx); err != nil {
 		return nil, err
 	}
 	c, err := client.Dial(cfg)
@@ -55,11 +58,15 @@ func (rem *Remote) Connect(ctx context.Context) (*client.Client, error) {
 		return nil, err
 	}
 	rem.Conn = c
+	rem.followMembers(ctx)
 	return rem.Conn, nil
 }
 
-// ClientConfig makes the client's configuration from the global flags, without asking a node.
+// ClientConfig makes the client's configuration from the global flags and the profile, without asking a node.
 func (rem *Remote) ClientConfig() (client.Config, error) {
+	if err := rem.SignIn(); err != nil {
+		return client.Config{}, err
+	}
 	name, err := rem.g.WhoAmI()
 	if err != nil && rem.g.Token == "" && rem.g.TokenFile == "" {
 		return client.Config{}, err
@@ -111,8 +118,13 @@ func (rem *Remote) Me(ctx context.Context) (string, error) {
 	return you.GetPrincipal(), Refused(err)
 }
 
-// reach tries every endpoint at once and is content with one.
-func reach(ctx context.Context, endpoints []string) error {
+// Listens tells whether any of the endpoints accepts a connection.
+func Listens(ctx context.Context, endpoints []string) bool {
+	return slices.Contains(dialAll(ctx, endpoints), nil)
+}
+
+// dialAll tries every endpoint at once and is content with one.
+func dialAll(ctx context.Context, endpoints []string) []error {
 	ctx, cancel := context.WithTimeout(ctx, connectWithin)
 	defer cancel()
 	causes := make([]error, len(endpoints))
@@ -128,6 +140,13 @@ func reach(ctx context.Context, endpoints []string) error {
 		})
 	}
 	tries.Wait()
+	return causes
+}
+
+// reach explains why no endpoint accepts a connection, or returns nil if one does.
+func (rem *Remote) reach(ctx context.Context) error {
+	endpoints := rem.g.Endpoints
+	causes := dialAll(ctx, endpoints)
 	var list []string
 	for i, err := range causes {
 		if err == nil {
@@ -136,7 +155,12 @@ func reach(ctx context.Context, endpoints []string) error {
 		list = append(list, endpoints[i]+": "+cause(err))
 	}
 	hint := "start one with raftboard dev, or name one with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
-	if len(endpoints) > 1 {
+	switch {
+	case rem.g.DataDir != "":
+		hint = "start the node of " + rem.g.DataDir + " (raftboard serve), or name another with --endpoints HOST:PORT"
+	case rem.g.login.endpoints:
+		hint = "start the nodes of this cluster again (raftboard serve); if they have all moved, run raftboard login with a new string"
+	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
 	}
 	// In Codex's sandbox the lookup of a name fails first, with an error that does not show the refusal.
@@ -144,7 +168,7 @@ func reach(ctx context.Context, endpoints []string) error {
 		hint = "a sandbox or firewall probably blocks this command's network: use raftboard's MCP tools, or allow the network " +
 			"(in Codex: --sandbox workspace-write -c sandbox_workspace_write.network_access=true)"
 	}
-	return &exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}
+	return unreachable{&exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}}
 }
 
 // cause shortens what the network said to what differs.
@@ -161,6 +185,10 @@ func cause(err error) string {
 
 // Close ends the connection, if there is one.
 func (rem *Remote) Close() {
+	if rem.stopFollowing != nil {
+		rem.stopFollowing()
+		rem.stopFollowing = nil
+	}
 	if rem.Conn != nil {
 		_ = rem.Conn.Close()
 		rem.Conn = nil

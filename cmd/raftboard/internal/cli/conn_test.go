@@ -18,7 +18,7 @@ func TestOnlyLeaderWaitExtendsTheWaitForALeader(t *testing.T) {
 	} {
 		remote, flags := Remote{g: &Globals{}}, pflag.NewFlagSet("", pflag.ContinueOnError)
 		remote.g.Declare(flags)
-		if err := flags.Parse(strings.Fields("--as ann " + args)); err != nil {
+		if err := flags.Parse(strings.Fields("--as ann --profile none " + args)); err != nil {
 			t.Fatal(err)
 		}
 		if cfg, err := remote.ClientConfig(); err != nil || cfg.NoLeader != want[0] || cfg.Timeout != want[1] {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"raftboard/client"
@@ -17,6 +18,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/invite"
 	"raftboard/internal/jsonform"
 )
 
@@ -44,10 +46,11 @@ func NewConsole(g *Globals) *Console {
 
 // Prepare runs before every command: variables, checks of the global flags, the printer.
 func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
-	if err := readCommandEnv(cmd); err != nil {
+	g := con.g
+	cmd.Flags().Visit(func(f *pflag.Flag) { g.typed[f.Name] = true })
+	if err := cmp.Or(readCommandEnv(cmd), g.refuseStrings()); err != nil {
 		return err
 	}
-	g := con.g
 	g.given = cmd.Flags().Changed
 	form, text, err := render.ParseForm(g.output)
 	if g.output == string(render.FormCSV) && cmd.Name() == "results" {
@@ -81,7 +84,7 @@ func (con *Console) Warn(format string, args ...any) {
 
 // WarnOfLoss says that data is missing or was changed. --quiet does not silence it.
 func (con *Console) WarnOfLoss(format string, args ...any) {
-	_, _ = fmt.Fprintln(con.SafeErr(), fmt.Sprintf(format, args...))
+	_, _ = fmt.Fprintln(con.SafeErr(), invite.Redact(fmt.Sprintf(format, args...)))
 }
 
 // warnEnded reports a lease of --loop that ended, whichever answer brought the news.

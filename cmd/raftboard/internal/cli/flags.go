@@ -39,7 +39,14 @@ type Globals struct {
 	serverName  string
 	Token       string
 	TokenFile   string
+	Profile     string
 	Execution   string // only the reading commands have this flag
+	DataDir     string // and only some commands for operators have this one
+
+	flags    *pflag.FlagSet  // the global ones
+	typed    map[string]bool // the flags on the command line
+	signedIn bool
+	login    login
 
 	given func(flag string) bool // tells whether the running command was given a flag
 }
@@ -72,7 +79,9 @@ func VariableOf(f *pflag.Flag) string {
 // Declare adds the flags every command has.
 func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.SortFlags = false // help lists the everyday ones first
+	g.flags, g.typed = fs, map[string]bool{}
 	fs.StringSliceVar(&g.Endpoints, "endpoints", []string{"127.0.0.1:8970"}, "the gRPC addresses of nodes; with several, commands survive the loss of one")
+	fs.StringVar(&g.Profile, "profile", "", "use this saved login, or none (default: the current one, which raftboard login sets)")
 	fs.StringVarP(&g.Board, "board", "b", "default", "the name of the board to work on")
 	fs.StringVar(&g.Loop, "loop", "", "act in this loop, the session that holds your leases; claim and loop open print its id")
 	fs.StringVar(&g.As, "as", "", "act under this name, or as NAME:ROLE with only that role (default: your user name)")
@@ -93,9 +102,13 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.StringVar(&g.serverName, "server-name", "", "expect this name in the nodes' certificates (default: the host in --endpoints)")
 	fs.StringVar(&g.Token, "token", "", "identify yourself with this token, over TLS; the variable keeps it out of process lists")
 	fs.StringVar(&g.TokenFile, "token-file", "", "read your token from this file, which may be replaced while a command runs")
-	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "leader-wait", "incarnation", "cacert", "cert", "server-name")
+	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "leader-wait", "incarnation", "cacert", "cert", "server-name",
+		"profile")
 	setBy(fs, "key", "RAFTBOARD_KEY_FILE") // RAFTBOARD_KEY is the key of an item
 }
+
+// Typed tells whether a flag was on the command line, as opposed to set by its variable.
+func (g *Globals) Typed(flag string) bool { return g.typed[flag] }
 
 // readEnv gives flags that were not set the value of their variable: flag, then variable, then default.
 func readEnv(fs *pflag.FlagSet) error {

@@ -90,11 +90,15 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 	}
 	root := con.Command.Root()
 	suggested, _, _ := root.Find(strings.Fields(command)) // a test finds the command of every action
+	byDataDir := con.g.DataDir != "" && wanted&hint.Address != 0 && cmp.Or(suggested, root).Flag("data-dir") != nil
+	if byDataDir {
+		flags += " --data-dir " + hint.Quote(con.g.DataDir)
+	}
 	for _, global := range []struct {
 		name  string
 		group hint.Flags
 	}{{"endpoints", hint.Address}, {"cacert", hint.Address}, {"cert", hint.Address}, {"key", hint.Address}, {"server-name", hint.Address},
-		{"token-file", hint.Token}, {"token", hint.Token}, {"as", hint.As}, {"loop", hint.Loop}} {
+		{"profile", hint.Address}, {"token-file", hint.Token}, {"token", hint.Token}, {"as", hint.As}, {"loop", hint.Loop}} {
 		f := root.PersistentFlags().Lookup(global.name)
 		value := f.Value.String()
 		if f.Name == "endpoints" {
@@ -104,6 +108,7 @@ func (con *Console) globalFlags(command string, wanted hint.Flags) (flags string
 		case f.Name == "loop" && value == "" && wanted&hint.NeedsLoop != 0:
 			flags += " --loop LOOP"
 		case wanted&global.group == 0, !f.Changed, value == strings.TrimSpace(os.Getenv(VariableOf(f))):
+		case byDataDir && global.group == hint.Address && !con.g.Typed(f.Name):
 		case cmp.Or(suggested, root).Flag(f.Name) != f: // the command has a flag of its own with this name
 		case f.Name == "token":
 			flags += " --token TOKEN" // hints end up in logs

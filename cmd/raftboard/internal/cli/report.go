@@ -14,6 +14,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/hint"
+	"raftboard/internal/invite"
 	"raftboard/internal/jsonform"
 	"raftboard/internal/nextstep"
 	wirepb "raftboard/transport/pb"
@@ -43,12 +44,15 @@ func (rep Reporter) Report(ctx context.Context, err error) error {
 	}
 	rep.printRefusal(err, step)
 	w := rep.Console.SafeErr()
-	_, _ = fmt.Fprintln(w, Plain(line))
+	_, _ = fmt.Fprintln(w, invite.Redact(Plain(line)))
 	if data := conflictData(err); data != "" {
 		_, _ = fmt.Fprintln(w, "it now holds: "+data)
 	}
 	if advice != "" && !rep.Console.g.Quiet {
-		_, _ = fmt.Fprintln(w, "hint: "+advice)
+		_, _ = fmt.Fprintln(w, "hint: "+invite.Redact(advice))
+	}
+	if note := rep.Console.g.signInNote(err); note != "" {
+		rep.Console.Warn("note: %s", note)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && StatusLine(e.Result) != "" {
 		_, _ = fmt.Fprintln(w, StatusLine(e.Result))
@@ -137,7 +141,9 @@ func (rep Reporter) printRefusal(err error, step string) {
 	if !errors.As(err, &e) || !rep.Console.Out.Machine() || rep.Console.Out.Form == render.FormName {
 		return
 	}
-	o := append(render.From(jsonform.Result(e.Result)), render.Obj("next_step", step)...)
+	r := proto.CloneOf(e.Result)
+	r.Message, r.Hint = invite.Redact(r.Message), invite.Redact(r.Hint)
+	o := append(render.From(jsonform.Result(r)), render.Obj("next_step", step)...)
 	if perr := rep.Console.Out.Print(render.View{Object: o}); perr != nil {
 		rep.Console.Warn("%v", perr)
 	}

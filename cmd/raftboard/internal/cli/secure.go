@@ -80,6 +80,9 @@ func (g *Globals) checkToken(con *Console) error {
 	if text == "" {
 		return exitcode.Usagef(con.Hint("{token-create} > {word $file}", g.TokenFile), "the token file %s is empty", g.TokenFile)
 	}
+	if hint := StringHint(text); hint != "" {
+		return exitcode.Usagef(hint, "%s holds a string of raftboard invite, not a token", g.TokenFile)
+	}
 	if !isToken(text) {
 		return exitcode.Usagef(con.Hint("{token-create} > my.token"), "%s holds no token (rbt_…)", g.TokenFile)
 	}
@@ -93,11 +96,11 @@ func isToken(text string) bool {
 }
 
 // ValidCredentials lists the saved credentials that were not revoked and would not have expired by now, each with the
-// time that it has left.
+// time that it has left. It leaves out join strings, which were made for the machines of another time or cluster.
 func ValidCredentials(saved *boardpb.ClusterRecord) (valid []*boardpb.CredentialPut) {
 	now := saved.GetTMs() + max(0, time.Now().UnixMilli()-saved.GetWallMs())
 	for _, c := range saved.GetCredentials() {
-		if c.RevokedBy == "" && (c.ExpiresTMs == 0 || c.ExpiresTMs > now) {
+		if c.RevokedBy == "" && !c.AdmitsNodes && (c.ExpiresTMs == 0 || c.ExpiresTMs > now) {
 			valid = append(valid, &boardpb.CredentialPut{Credential: c, TtlMs: max(0, c.ExpiresTMs-now)})
 		}
 	}

@@ -50,7 +50,7 @@ func (rem *Remote) bestStatus(ctx context.Context, first *wirepb.StatusResponse)
 // statusAt is the view of the node at one address, or nil if it gives none.
 func (rem *Remote) statusAt(ctx context.Context, addr string) *wirepb.StatusResponse {
 	g := *rem.g
-	g.Endpoints, g.Quiet = []string{addr}, true
+	g.Endpoints, g.login.endpoints, g.Quiet = []string{addr}, false, true
 	single := NewRemote(&g, NewConsole(&g), rem.version)
 	defer single.Close()
 	c, err := single.Cluster(ctx)

@@ -72,6 +72,7 @@ type section struct {
 func sections(root *cobra.Command) (all []section) {
 	for _, s := range [][2]string{
 		{"Try it out", "dev demo"},
+		{"Log in to a cluster", "login logout profile"},
 		{"Run a work queue", "post work results claims why"},
 		{"Steer the work in a queue", "cancel retry edit queue unpark reopen purge"},
 		{"Read and write keys", "get set append list delete txn watch history diff dump"},
@@ -81,7 +82,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Coordinate a team of agents", "transcript files phase wait member execution"},
 		{"Check where a finding came from", "trace invalidate who-read"},
 		{"Manage boards", "board schema stats"},
-		{"Operate a cluster", "status serve node token cert snapshot recover log bench"},
+		{"Operate a cluster", "status serve invite node token cert snapshot recover log bench"},
 		{"Set up this tool", "version completion"},
 	} {
 		one := section{title: s[0]}

@@ -9,11 +9,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 // UsageHint leads to the command that was meant, or shows how this one is called.
 func UsageHint(cmd *cobra.Command, args []string) string {
+	if hint := cli.StringHint(args...); hint != "" {
+		return hint
+	}
 	if !cmd.HasSubCommands() {
 		// bash turns KEY {"a":1,"b":2} into KEY a:1 b:2.
 		if given := cmd.Flags().Args(); len(given) > 2 && strings.Contains(given[1], ":") && strings.Contains(given[2], ":") {

@@ -16,19 +16,24 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/profile"
 )
 
 func (a *app) benchCommand() *cobra.Command {
 	o := bench.Options{}
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "bench", Short: "Measure throughput, latency and CPU time under load",
-		Long: `Without --endpoints or RAFTBOARD_ENDPOINTS, bench starts three temporary nodes; only then can it
+		Long: `Without --endpoints, RAFTBOARD_ENDPOINTS or --profile, bench starts three temporary nodes; only then can it
 report their CPU time. It works on a board that it deletes afterwards. If any operation is refused,
 the workload gets no figures, and bench exits with 1.`,
 		Example: `raftboard bench --workload set,get --callers 1,64,256`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
-			if c.Flags().Changed("endpoints") {
+			// Load must not reach a cluster only because its profile is the current one.
+			if c.Flags().Changed("endpoints") || a.g.Typed("profile") && a.g.Profile != profile.None && a.g.Profile != "" {
+				if err := a.remote.SignIn(); err != nil {
+					return err
+				}
 				o.Endpoints = a.g.Endpoints
 			}
 			var err error

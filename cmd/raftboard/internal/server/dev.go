@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/profile"
 	"raftboard/transport"
 )
 
@@ -23,7 +24,7 @@ func (a *app) devCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "dev", Short: "Run one local node for trying things out",
 		Long: `It listens on loopback, asks for no credentials, and runs until Ctrl-C. Other commands find it
-without flags.`,
+without flags, unless you have logged in to a cluster; then they need --profile none.`,
 		Example: `raftboard dev --data-dir ./board`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
@@ -80,6 +81,11 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		endpoint := ""
 		if s.GRPCAddr() != "127.0.0.1:8970" {
 			endpoint = "export RAFTBOARD_ENDPOINTS=" + s.GRPCAddr() + "; "
+		}
+		if name, err := profile.UserStore().Selected(cli.Getenv(profile.Variable)); name != "" || err != nil {
+			a.console.Warn("note: you are logged in, so commands go to your profile's cluster. For this node, export %s=%s; "+
+				"in an agent's configuration, add --profile %[2]s.", profile.Variable, profile.None)
+			endpoint = "export " + profile.Variable + "=" + profile.None + "; " + endpoint
 		}
 		if s.HTTPAddr() != "" && s.HTTPAddr() != defaultHTTPAddr {
 			a.console.Warn("For Python: export RAFTBOARD_URL=http://%s", s.HTTPAddr())

@@ -76,7 +76,7 @@ func (a *app) urlsToFind() *nodeURLs {
 	if cli.Getenv("RAFTBOARD_URL") != "" && (inherited == "" || inherited == strings.Join(a.g.Endpoints, ",")) {
 		return nil
 	}
-	return &nodeURLs{cluster: a.remote.Conn.Cluster()}
+	return &nodeURLs{cluster: a.remote.Conn.Cluster(), list: a.g.ProfileURLs()}
 }
 
 // current returns the URLs, separated by commas. It keeps the old ones if no node answers.

@@ -1,0 +1,90 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/invite"
+	"raftboard/internal/profile"
+	"raftboard/transport/certs"
+	wirepb "raftboard/transport/pb"
+)
+
+// ProfileConfig returns the endpoints, authorities and token that `raftboard login` saved under a name. The name "" means
+// the profile of RAFTBOARD_PROFILE, or else the current one. Dial never reads a profile by itself.
+func ProfileConfig(name string) (Config, error) {
+	store := profile.UserStore()
+	name, err := store.Selected(cmp.Or(name, strings.TrimSpace(os.Getenv(profile.Variable))))
+	if err != nil {
+		return Config{}, fmt.Errorf("client: %w", err)
+	}
+	if name == "" {
+		return Config{}, fmt.Errorf("client: %w in use: run `raftboard login`, or `raftboard profile use NAME`", profile.ErrMissing)
+	}
+	p, err := store.Open(name)
+	if err != nil {
+		return Config{}, fmt.Errorf("client: %w; `raftboard login` saves one", err)
+	}
+	files, err := certs.OpenClient(certs.Paths{CA: p.CAFile()})
+	if err != nil {
+		return Config{}, fmt.Errorf("client: the profile %s: %w", name, err)
+	}
+	cfg := DefaultConfig()
+	cfg.Endpoints, cfg.TokenFile, cfg.TLS = p.Endpoints, p.TokenFile(), files.Fresh("")
+	return cfg, nil
+}
+
+// LoginConfig returns the endpoints, authorities and token of a login string, and touches no file. It fetches the authorities
+// from a node and checks them against the string's pin. If no node answers, the error is ErrUnavailable. The first call
+// of the client finds out whether the token is still valid.
+func LoginConfig(ctx context.Context, loginString string) (Config, error) {
+	login, err := invite.Parse(loginString, invite.Login)
+	if err != nil {
+		return Config{}, fmt.Errorf("client: %w", err)
+	}
+	bundle, err := login.Trust(ctx, nil)
+	if errors.Is(err, invite.ErrUnreachable) {
+		return Config{}, unanswered(boardpb.Proposed_PROPOSED_NO, cmp.Or(ctx.Err(), err), "%v", err)
+	}
+	if err != nil {
+		return Config{}, fmt.Errorf("client: %w", err)
+	}
+	authorities := x509.NewCertPool()
+	authorities.AppendCertsFromPEM(bundle)
+	cfg := DefaultConfig()
+	cfg.Endpoints, cfg.Token = login.Endpoints, login.Token
+	cfg.TLS = func() (*tls.Config, error) {
+		return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: authorities}, nil
+	}
+	return cfg, nil
+}
+
+// Membership says which cluster answered, and where its nodes are.
+type Membership struct {
+	ClusterID string
+	Endpoints []string // the gRPC addresses that others can dial, sorted; at most nine
+}
+
+// Membership needs no role. With local, one node answers from what it knows, which is cheap and works without a leader.
+func (cl *Cluster) Membership(ctx context.Context, local bool) (Membership, error) {
+	var members *wirepb.MembersResponse
+	var err error
+	if local {
+		members, err = ask(ctx, cl.c, true, func(ctx context.Context, s wirepb.ClusterClient) (*wirepb.MembersResponse, error) {
+			return s.Members(ctx, &wirepb.MembersRequest{})
+		})
+	} else {
+		members, err = cl.c.currentMembers(ctx)
+	}
+	if err != nil {
+		return Membership{}, err
+	}
+	return Membership{ClusterID: members.ClusterId, Endpoints: memberAddresses(members)}, nil
+}

@@ -1,0 +1,153 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
+	"raftboard/internal/jsonform"
+	"raftboard/transport"
+)
+
+type inviteFlags struct {
+	cli.ScopeFlags
+	node      bool
+	addresses []string
+}
+
+func (a *app) inviteCommand() *cobra.Command {
+	var f inviteFlags
+	var c *cobra.Command
+	c = cli.Leaf(cli.Verb{Use: "invite [NAME]", Short: "Print a string that lets a person, a worker or a node in (operators only)",
+		Long: `With NAME, it prints a login string for "raftboard login", whose holder acts under NAME. With --node, it prints
+a join string for "raftboard serve --join", whose holder gets full control of the cluster. A string is shown only once,
+and works on any number of machines until it expires or "raftboard token revoke" ends it.
+
+Without a login or another credential, invite signs in as the node of RAFTBOARD_DATA_DIR or ` + cli.DefaultDataDir + `.`,
+		Example: `raftboard invite --node
+raftboard invite ann --role operator
+raftboard invite ci --boards default --keys 'claims/**' --ttl 24h`,
+		Args: cobra.MaximumNArgs(1),
+		Run: func(ctx context.Context, args []string) error {
+			cred, err := f.credential(c.Flags(), args)
+			if err != nil {
+				return err
+			}
+			return a.invite(ctx, f, cred)
+		}})
+	c.Flags().BoolVar(&f.node, "node", false, "print a join string for new nodes")
+	f.Declare(c.Flags(), "never, or 1h with --node")
+	c.Flags().StringSliceVar(&f.addresses, "address", nil, "name these gRPC addresses in the string, as behind NAT (default: the nodes' own)")
+	return c
+}
+
+// credential is nil for a join string.
+func (f *inviteFlags) credential(flags *pflag.FlagSet, args []string) (*boardpb.Credential, error) {
+	switch {
+	case !f.node && len(args) == 0:
+		return nil, exitcode.Usagef("raftboard invite NAME for a person or a worker, or raftboard invite --node", "say whom to invite")
+	case !f.node:
+		return f.Credential(args[0])
+	case len(args) > 0:
+		return nil, exitcode.Usagef("leave it out, and name the node with raftboard serve --node-name NAME", "--node takes no name")
+	case flags.Changed("role") || flags.Changed("boards") || flags.Changed("keys"):
+		return nil, exitcode.Usagef("leave out --role, --boards and --keys", "a node holds all of the cluster, so a join string cannot be limited")
+	case flags.Changed("ttl") && f.TTL <= 0:
+		return nil, exitcode.Usagef("--ttl 24h", "a join string must expire, so --ttl must be above zero")
+	}
+	f.TTL = cmp.Or(f.TTL, client.DefaultJoinTTL)
+	return nil, nil
+}
+
+func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credential) error {
+	if err := a.signIn(ctx); err != nil {
+		return err
+	}
+	c, err := a.remote.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	var made client.Invitation
+	kind, principal, next := "node", "join", "On each new node, run: raftboard serve --join STRING"
+	if f.node {
+		made, err = c.InviteNode(ctx, f.TTL, f.addresses...)
+	} else {
+		kind, principal, next = "login", cred.Principal, "On the machine of "+cred.Principal+", run: raftboard login STRING"
+		made, err = c.Invite(ctx, cred, f.TTL, f.addresses...)
+	}
+	if errors.Is(err, client.ErrForbidden) {
+		return a.console.ForOperators(cli.Refused(err))
+	}
+	if err != nil {
+		return cli.Refused(err)
+	}
+	object := render.From(jsonform.Invitation(made.ID, made.Text, kind, principal, made.Endpoints, f.TTL))
+	if err := a.console.Out.Print(render.View{Object: object, Names: []string{made.ID}, Text: made.Text}); err != nil {
+		return err
+	}
+	expiry := "does not expire"
+	if f.TTL > 0 {
+		expiry = "expires in " + render.Duration(f.TTL.Milliseconds())
+	}
+	a.console.Warn("%s", next)
+	a.console.Warn("Keep the string secret. It %s. To revoke it, run: %s", expiry, strings.TrimSuffix(a.console.Hint("{token-revoke}"), "ID")+made.ID)
+	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, func(addr string) bool { return !cli.IsLoopback(addr) }) {
+		a.console.Warn("note: the string names %s, so it works only on the nodes' machine; --address names others", strings.Join(made.Endpoints, ", "))
+	}
+	return nil
+}
+
+// signIn falls back on the node of this machine, so that the first invitation needs no flag.
+func (a *app) signIn(ctx context.Context) error {
+	if a.g.DataDir != "" {
+		a.awaitNode(ctx, a.g.DataDir)
+	}
+	if err := a.remote.SignIn(); err != nil || a.g.HasCredential() || a.g.ProfileInUse() != nil {
+		return err
+	}
+	dir := cmp.Or(cli.Getenv("RAFTBOARD_DATA_DIR"), cli.DefaultDataDir)
+	if !a.console.Command.Flags().Changed("endpoints") {
+		a.awaitNode(ctx, dir)
+	} else if _, err := transport.ReadLocalAccess(dir); err != nil {
+		return nil // the nodes at those endpoints will say what is missing
+	}
+	return a.g.SignInAsLocalNode(dir)
+}
+
+// directoryWithin is how long a node that was just started may take to create its directory. A mistyped name costs as much.
+const directoryWithin = 3 * time.Second
+
+// awaitNode gives a node that has only just started the time to listen. Signing in reports one that does not.
+func (a *app) awaitNode(ctx context.Context, dir string) {
+	ctx, cancel := context.WithTimeout(ctx, a.g.Timeout)
+	defer cancel()
+	for began := time.Now(); ; {
+		access, err := transport.ReadLocalAccess(dir)
+		endpoints := []string{access.Endpoint}
+		if a.g.Typed("endpoints") {
+			endpoints = a.g.Endpoints
+		}
+		if err == nil && cli.Listens(ctx, endpoints) {
+			return
+		}
+		_, missing := os.Stat(dir)
+		hopeless := err != nil && !errors.Is(err, fs.ErrNotExist) || missing != nil && time.Since(began) > directoryWithin
+		if hopeless || concurrent.Sleep(ctx, 100*time.Millisecond) != nil {
+			return
+		}
+	}
+}

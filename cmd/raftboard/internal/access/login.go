@@ -1,0 +1,203 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/invite"
+	"raftboard/internal/jsonform"
+	"raftboard/internal/profile"
+)
+
+func (a *app) loginCommand() *cobra.Command {
+	var file string
+	c := cli.Leaf(cli.Verb{Use: "login [STRING|-]", Short: "Save a login string as a profile, which later commands use",
+		Long: `An operator gets the string from "raftboard invite NAME". Without an argument, login takes it from --file or
+RAFTBOARD_LOGIN, or asks for it. It sends the string's token only to nodes of the authority that the string pins.
+
+The profile becomes the current one. It is named after the cluster, unless --profile names it. --endpoints replaces
+the addresses in the string.`,
+		Example: `raftboard login
+raftboard login --file ann.login --profile staging`,
+		Args: cobra.ArbitraryArgs,
+		Run: func(ctx context.Context, args []string) error {
+			if err := a.checkLoginFlags(); err != nil {
+				return err
+			}
+			text, err := a.loginString(ctx, args, file)
+			if err != nil {
+				return err
+			}
+			login, err := invite.Parse(text, invite.Login)
+			if err != nil {
+				return exitcode.Usagef("", "%v", err)
+			}
+			return a.login(ctx, login)
+		}})
+	c.Flags().StringVar(&file, "file", "", "read the string from this file")
+	return c
+}
+
+func (a *app) checkLoginFlags() error {
+	for _, flag := range []string{"cacert", "cert", "key", "server-name", "token", "token-file", "as"} {
+		if a.g.Typed(flag) {
+			return exitcode.Usagef("leave out --"+flag, "the string says whom to trust and who you are, so login takes no --%s", flag)
+		}
+	}
+	if a.g.Profile == "" || a.g.Profile == profile.None && !a.g.Typed("profile") {
+		return nil
+	}
+	if err := profile.CheckName(a.g.Profile); err != nil {
+		return exitcode.Usagef("--profile staging", "%v", err)
+	}
+	return nil
+}
+
+func (a *app) login(ctx context.Context, login invite.Invitation) error {
+	if a.g.Typed("endpoints") { // RAFTBOARD_ENDPOINTS is probably left over from another cluster
+		login.Endpoints = a.g.Endpoints
+	}
+	cfg := client.DefaultConfig()
+	if cfg.Endpoints = login.Endpoints; cfg.Validate() != nil {
+		return exitcode.Usagef("--endpoints HOST:8970", "%v", cfg.Validate())
+	}
+	bundle, err := login.Trust(ctx, nil)
+	if errors.Is(err, invite.ErrUnreachable) {
+		return &exitcode.Error{Status: exitcode.Unavailable, Msg: err.Error(),
+			Hint: "check that the nodes run; if this machine reaches them at another address, add --endpoints HOST:PORT"}
+	}
+	if err != nil {
+		return exitcode.Usagef("check the address, or ask an operator for a new string", "%v", err)
+	}
+	authorities := x509.NewCertPool()
+	authorities.AppendCertsFromPEM(bundle)
+	cfg.TLS = func() (*tls.Config, error) {
+		return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: authorities}, nil
+	}
+	cfg.Token, cfg.Timeout = login.Token, a.g.Timeout
+
+	p, you, err := describeLogin(ctx, cfg)
+	if errors.Is(err, client.ErrUnauthenticated) {
+		return &exitcode.Error{Status: exitcode.Forbidden, Msg: "the cluster refuses this login string: it has expired or was revoked",
+			Hint: "an operator makes a new one with raftboard invite NAME"}
+	}
+	if err != nil {
+		return cli.Refused(err)
+	}
+	p.Cluster = login.Cluster
+	remark, err := a.nameProfile(&p)
+	if err != nil {
+		return err
+	}
+	if p, err = a.store.Save(p, bundle, login.Token); err == nil {
+		err = a.store.Use(p.Name)
+	}
+	if err != nil {
+		return &exitcode.Error{Status: exitcode.Other, Msg: "the profile cannot be saved: " + err.Error(),
+			Hint: "set RAFTBOARD_CONFIG_DIR to a directory that you can write, for login and for later commands"}
+	}
+	if remark != "" {
+		a.console.WarnOfLoss("%s", remark)
+	}
+	return a.welcome(p, you)
+}
+
+// describeLogin asks the cluster for all that a profile holds but its name and the cluster's.
+func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, you *boardpb.Actor, err error) {
+	c, err := client.Dial(cfg)
+	if err != nil {
+		return p, nil, err
+	}
+	defer func() { _ = c.Close() }() // it has only read
+	if you, err = c.Cluster().WhoAmI(ctx); err != nil {
+		return p, nil, err
+	}
+	if _, _, err := c.OwnCredential(ctx, you); errors.Is(err, client.ErrUnauthenticated) { // a read checks that it is still valid
+		return p, nil, err
+	}
+	members, err := c.Cluster().Membership(ctx, true)
+	if err != nil {
+		return p, nil, err
+	}
+	p = profile.Profile{ClusterID: members.ClusterID, Principal: you.GetPrincipal(), Endpoints: cfg.Endpoints, URLs: c.Cluster().HTTPURLs(ctx)}
+	// If no address is a member's own, this machine probably cannot reach those, as behind NAT.
+	others := slices.DeleteFunc(slices.Clone(cfg.Endpoints), func(addr string) bool { return slices.Contains(members.Endpoints, addr) })
+	if len(others) < len(cfg.Endpoints) {
+		p.FollowMembers, p.Fixed, p.Endpoints = true, others, slices.Concat(members.Endpoints, others)
+	}
+	return p, you, nil
+}
+
+// nameProfile chooses the name, and returns what the user must be told about it. Only the flag --profile
+// replaces the login of another cluster or principal, whose token may exist nowhere else.
+func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
+	holder := func(name string) string {
+		if old, err := a.store.Read(name); err == nil && (old.ClusterID != p.ClusterID || old.Principal != p.Principal) {
+			return describe(old)
+		}
+		return ""
+	}
+	if p.Name = a.g.Profile; p.Name != "" && p.Name != profile.None {
+		switch other := holder(p.Name); {
+		case other == "":
+			return "", nil
+		case a.g.Typed("profile"):
+			return fmt.Sprintf("note: this replaced another login in the profile %s: %s", p.Name, other), nil
+		default:
+			return "", &exitcode.Error{Status: exitcode.State, Hint: "add --profile " + p.Name + " to replace it, or --profile with another name",
+				Msg: fmt.Sprintf("%s names the profile %s, which holds another login: %s", profile.Variable, p.Name, other)}
+		}
+	}
+	first := p.Cluster
+	if profile.CheckName(first) != nil {
+		first = "default"
+	}
+	longer := fmt.Sprintf("%.24s-%.32s", first, p.Principal)
+	p.Name = first
+	for n := 1; holder(p.Name) != ""; n++ {
+		if p.Name = longer; n > 1 {
+			p.Name += fmt.Sprint("-", n)
+		}
+	}
+	if p.Name != first {
+		remark = fmt.Sprintf("note: the profile %s keeps its login (%s), so this one is called %s", first, holder(first), p.Name)
+	}
+	return remark, nil
+}
+
+// describe tells the logins of a user apart.
+func describe(p profile.Profile) string {
+	return p.Principal + " at " + cmp.Or(p.Cluster, strings.Join(p.Endpoints, ", "))
+}
+
+func (a *app) welcome(p profile.Profile, you *boardpb.Actor) error {
+	roles := jsonform.RolesOf(you)
+	object := profileObject(p, true)
+	object.Add("roles", roles)
+	text := fmt.Sprintf("logged in as %s (%s), with the profile %s", p.Principal, strings.Join(roles, ", "), p.Name)
+	if err := a.console.Out.Print(render.View{Object: object, Names: []string{p.Name}, Text: text}); err != nil {
+		return err
+	}
+	if len(p.URLs) > 0 {
+		a.console.Warn("The dashboard is at %s/ui/. It asks for the token in %s", p.URLs[0], p.TokenFile())
+	} else {
+		a.console.Warn("No node's HTTP port was found, so Python needs RAFTBOARD_URL.")
+	}
+	a.console.Warn("Browsers and curl must trust the authority in %s", p.CAFile())
+	a.console.Warn("Try: raftboard status")
+	a.warnOfVariables(p)
+	return nil
+}

@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/transport"
+)
+
+// DefaultDataDir is where a node keeps its data unless it is told otherwise.
+const DefaultDataDir = "/var/lib/raftboard"
+
+// DeclareDataDir lets the named commands, and those below them that call a node, sign in as a node of this machine.
+// RAFTBOARD_DATA_DIR does not set the flag, because a node's environment would then override its other credentials.
+func (g *Globals) DeclareDataDir(root *cobra.Command, names ...string) {
+	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
+	shared.StringVar(&g.DataDir, "data-dir", "", "sign in as the node that has this directory, which makes you an operator")
+	for _, c := range root.Commands() {
+		if !slices.Contains(names, c.Name()) {
+			continue
+		}
+		for _, leaf := range append([]*cobra.Command{c}, c.Commands()...) {
+			if !leaf.HasSubCommands() && leaf.Name() != "inspect" {
+				leaf.Flags().AddFlagSet(shared)
+			}
+		}
+	}
+}
+
+// SignInAsLocalNode is for a command that has found no credential and tries a node's directory. Endpoints that were given stay.
+func (g *Globals) SignInAsLocalNode(dir string) error {
+	g.DataDir, g.typed["endpoints"] = dir, g.flags.Changed("endpoints")
+	return g.signInAsNode()
+}
+
+// signInAsNode takes the node's certificate. As a flag, --data-dir wins over every variable.
+func (g *Globals) signInAsNode() error {
+	for _, flag := range []string{"token", "token-file", "cert", "key"} {
+		if g.Typed(flag) {
+			return exitcode.Usagef("leave out one of them", "--data-dir and --%s both say who you are", flag)
+		}
+	}
+	access, err := transport.ReadLocalAccess(g.DataDir)
+	if err != nil {
+		return g.noLocalAccess(err)
+	}
+	if !g.Typed("endpoints") {
+		g.Endpoints, g.flags.Lookup("endpoints").Changed = []string{access.Endpoint}, true
+	}
+	for flag, value := range map[string]string{"cacert": access.TLS.CA, "cert": access.TLS.Cert, "key": access.TLS.Key,
+		"server-name": access.ServerName, "token": "", "token-file": ""} {
+		if f := g.flags.Lookup(flag); !g.Typed(flag) {
+			f.Changed = value != "" // so that a hint repeats it in a command that has no --data-dir
+			if err := f.Value.Set(value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (g *Globals) noLocalAccess(err error) error {
+	switch _, missing := os.Stat(g.DataDir); {
+	case errors.Is(err, fs.ErrPermission):
+		return &exitcode.Error{Status: exitcode.Forbidden, Msg: "you may not read the node's directory " + g.DataDir,
+			Hint: "repeat the command with sudo, or as the node's user"}
+	case errors.Is(missing, fs.ErrNotExist):
+		return exitcode.Usagef("give --data-dir the directory of the node on this machine; elsewhere, run raftboard login first",
+			"the data directory %s does not exist", g.DataDir)
+	case errors.Is(err, fs.ErrNotExist):
+		return exitcode.Usagef("give --data-dir the directory of a node that runs with TLS; an older node must first be upgraded",
+			"no node with TLS has started in %s", g.DataDir)
+	}
+	return exitcode.Usagef("restart the node, which writes that file again", "%v", err)
+}

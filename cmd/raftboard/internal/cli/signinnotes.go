@@ -1,0 +1,68 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/transport/certs"
+)
+
+// signInNote says where the addresses and the credential came from, after a failure that may be theirs. The hints
+// of nodes and of the client know nothing of profiles.
+func (g *Globals) signInNote(err error) string {
+	var r *boardpb.Result
+	if e, is := errors.AsType[*exitcode.Refused](err); is {
+		r = e.Result
+	}
+	unknown := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
+	p := g.login.profile
+	switch {
+	case !unknown && r.GetCode() != boardpb.Code_CODE_UNAVAILABLE && !errors.As(err, new(unreachable)), g.DataDir != "":
+		return ""
+	case g.login.withheld != "" && (unknown || r.GetField() == client.FieldTLS):
+		return g.login.withheld
+	case unknown && g.login.token:
+		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login",
+			p.Name, p.Principal)
+	case p != nil && !unknown:
+		return fmt.Sprintf("this command used the profile %s; raftboard profile show prints it, and --profile none goes without it", p.Name)
+	case !g.HasCredential() && (unknown || strings.Contains(r.GetMessage(), certs.ErrNeedsTLS.Error())):
+		return "the short way in is raftboard login, with the string that an operator gets from raftboard invite NAME"
+	}
+	return ""
+}
+
+// unreachable marks the error of a command that found no node to connect to.
+type unreachable struct{ error }
+
+func (e unreachable) Unwrap() error { return e.error }
+
+// refuseStrings catches a join or login string in a global flag, before some message or configuration repeats it.
+func (g *Globals) refuseStrings() error {
+	for _, name := range []string{"token", "endpoints", "profile"} {
+		f := g.flags.Lookup(name)
+		if hint := StringHint(f.Value.String()); hint != "" {
+			source := VariableOf(f)
+			if g.Typed(name) {
+				source = "--" + name
+			}
+			return exitcode.Usagef(hint, "%s holds a string of raftboard invite, which does not belong there", source)
+		}
+	}
+	return nil
+}
+
+// StringHint names the command that takes the join or login string among the texts. It is "" if they have none.
+func StringHint(texts ...string) string {
+	switch all := strings.Join(texts, " "); {
+	case strings.Contains(all, "rbjoin_"):
+		return "a join string is for raftboard serve --join STRING"
+	case strings.Contains(all, "rblogin_"):
+		return "a login string is for raftboard login STRING"
+	}
+	return ""
+}
