@@ -84,7 +84,8 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 		return client.Config{}, err
 	}
 	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
-		return client.Config{}, exitcode.Usagef("a token needs TLS, so give --cacert FILE, or leave the token out for raftboard dev",
+		return client.Config{}, exitcode.Usagef("a token needs TLS, so give --cacert FILE, or leave the token out for raftboard dev; "+
+			"for a proxy with a public certificate, give --server-name NAME",
 			"a token is sent over TLS alone, and --cacert is not set")
 	}
 	if err := rem.g.checkToken(rem.console); err != nil {

@@ -99,7 +99,8 @@ func (g *Globals) Declare(fs *pflag.FlagSet) {
 	fs.StringVar(&g.TLS.CA, "cacert", "", "connect with TLS, and trust the authorities in this file")
 	fs.StringVar(&g.TLS.Cert, "cert", "", "identify yourself with this client certificate")
 	fs.StringVar(&g.TLS.Key, "key", "", "the private key file of --cert")
-	fs.StringVar(&g.serverName, "server-name", "", "expect this name in the nodes' certificates (default: the host in --endpoints)")
+	fs.StringVar(&g.serverName, "server-name", "", "expect this name in the nodes' certificates (default: the host in --endpoints); "+
+		"without --cacert or a login, trust the system's authorities")
 	fs.StringVar(&g.Token, "token", "", "identify yourself with this token, over TLS; the variable keeps it out of process lists")
 	fs.StringVar(&g.TokenFile, "token-file", "", "read your token from this file, which may be replaced while a command runs")
 	FromEnv(fs, "token", "token-file", "endpoints", "board", "loop", "as", "output", "timeout", "leader-wait", "incarnation", "cacert", "cert", "server-name",
