@@ -46,6 +46,14 @@ func runSecured(t *testing.T, test func(*testing.T, *securedNode)) {
 	}, test)
 }
 
+// runFounded tests a node that manages its own certificates.
+func runFounded(t *testing.T, test func(*testing.T, *securedNode)) {
+	runWithTLS(t, func(cfg *transport.Config) certs.Paths {
+		cfg.Enrollment.Init, cfg.BootstrapExpect = true, 0
+		return certs.Paths{CA: cfg.DataDir + "/tls/ca.crt", Cert: cfg.DataDir + "/tls/node.crt", Key: cfg.DataDir + "/tls/node.key"}
+	}, test)
+}
+
 func runWithTLS(t *testing.T, secure func(*transport.Config) certs.Paths, test func(*testing.T, *securedNode)) {
 	n := &securedNode{}
 	var paths certs.Paths
@@ -120,9 +128,6 @@ func TestALoginStringHasItsScopeAndIsShownOnce(t *testing.T) {
 		login := n.read(made, invite.Login)
 		holder := n.stranger.with("Authorization: Bearer " + login.Token)
 		holder.call(200, "GET /v1/whoami", "").want(`{"principal":"ann","roles":["observer"],"boards":["default"],"keys":["facts/*"]}`)
-		if holder.call(200, "GET /v1/whoami", "").get("expires_in_ms") == nil {
-			t.Error("the token does not expire")
-		}
 
 		n.wantSecret(login,
 			n.operator.call(400, "POST /v1/invitations", ann, "Idempotency-Key: ann").want(`{"code":"request_id_reused","message":"~revoke"}`),
@@ -130,7 +135,7 @@ func TestALoginStringHasItsScopeAndIsShownOnce(t *testing.T) {
 			n.stranger.call(401, "GET /v1/whoami", "", "Authorization: Bearer "+made.text("string")).
 				want(`{"message":"~a login string","hint":"~raftboard login"}`))
 
-		n.operator.call(200, "DELETE /v1/tokens/"+made.text("id"), "")
+		time.Sleep(2 * time.Minute)
 		holder.call(401, "GET /v1/whoami", "")
 
 		mapped := n.operator.call(200, "POST /v1/invitations", `{"principal":"bob","addresses":["board.test:443","[::1]:1"]}`)
@@ -140,13 +145,37 @@ func TestALoginStringHasItsScopeAndIsShownOnce(t *testing.T) {
 	})
 }
 
-func TestAnInvitationGrantsNoMoreThanItsAuthorHas(t *testing.T) {
-	runSecured(t, func(_ *testing.T, n *securedNode) {
-		n.stranger.call(401, "POST /v1/invitations", `{"principal":"cy"}`)
-		n.invite(`{"principal":"ann"}`).call(403, "POST /v1/invitations", `{"principal":"cy"}`)
-		scoped := n.invite(`{"principal":"bob","roles":["operator"],"boards":["default"]}`)
-		scoped.call(403, "POST /v1/invitations", `{"principal":"cy"}`)
-		scoped.call(403, "POST /v1/invitations", `{"principal":"cy","boards":["payroll"]}`)
+func TestAJoinStringIsListedAndRevokedAndOpensNoRoute(t *testing.T) {
+	runFounded(t, func(_ *testing.T, n *securedNode) {
+		n.operator.call(200, "GET /v1/boards", "") // waits for the first leader
+		n.operator.call(200, "GET /v1/cluster", "").want(`{"admits_nodes":true}`)
+		made := n.operator.call(200, "POST /v1/invitations", `{"node":true}`, "Idempotency-Key: n2").want(`{"kind":"node","ttl_ms":3600000}`)
+		join := n.read(made, invite.Join)
+		n.wantSecret(join,
+			n.operator.call(400, "POST /v1/invitations", `{"node":true}`, "Idempotency-Key: n2").want(`{"code":"request_id_reused"}`),
+			n.operator.call(200, "GET /v1/tokens", "").want(`{"credentials":[{"admits_nodes":true,"roles":[],"state":"holds"}]}`),
+			n.stranger.call(401, "GET /v1/whoami", "", "Authorization: Bearer "+made.text("string")).want(`{"hint":"~serve --join"}`),
+			n.stranger.call(401, "GET /v1/boards", "", "Authorization: Bearer "+join.Token))
+		n.operator.call(200, "DELETE /v1/tokens/"+made.text("id"), "")
+		n.operator.call(200, "GET /v1/tokens", "").want(`{"credentials":[{"state":"revoked"}]}`)
+	})
+}
+
+func TestOnlyAnOperatorWithoutAScopeInvites(t *testing.T) {
+	runFounded(t, func(_ *testing.T, n *securedNode) {
+		holders := map[string]int{
+			`"roles":["worker","orchestrator","supervisor","backup"]`: 403,
+			`"roles":["operator"],"boards":["default"]`:               403,
+			`"roles":["operator"],"keys":["facts/*"]`:                 403,
+			`"roles":["operator"]`:                                    200,
+		}
+		for scope, status := range holders {
+			holder := n.invite(`{"principal":"ann",` + scope + `}`)
+			for _, body := range []string{`{"principal":"cy"}`, `{"principal":"cy","boards":["default"]}`, `{"node":true}`} {
+				n.stranger.call(401, "POST /v1/invitations", body)
+				holder.call(status, "POST /v1/invitations", body)
+			}
+		}
 	})
 }
 
@@ -167,6 +196,7 @@ func TestARefusedInvitationLeavesNoCredential(t *testing.T) {
 			n.operator.call(400, "POST /v1/invitations", body).want(`{"field":"` + field + `"}`)
 		}
 		n.operator.call(409, "POST /v1/invitations", `{"node":true}`).want(`{"code":"wrong_state","hint":"~--tls-cert"}`)
+		n.operator.call(200, "GET /v1/cluster", "").want(`{"admits_nodes":null}`)
 		n.operator.call(200, "GET /v1/tokens", "").want(`{"credentials":[]}`)
 	})
 	run(t, func(_ *testing.T, c *session) {
