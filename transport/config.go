@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -145,6 +144,9 @@ func (c *Config) Validate() error {
 	wrong := func(setting, problem, hint string) error {
 		return &ConfigError{Setting: setting, Problem: problem, Hint: hint}
 	}
+	if err := c.validateEnrollment(); err != nil {
+		return err
+	}
 	switch {
 	case c.Auth != AuthOff && c.Auth != AuthToken:
 		return wrong("auth", fmt.Sprintf("%q is not known", c.Auth), "say --auth token, or --auth off to let every caller state its name")
@@ -169,7 +171,7 @@ func (c *Config) Validate() error {
 	case c.Nonvoter && c.BootstrapExpect > 0:
 		return wrong("nonvoter", "a founding node has a vote", "leave --bootstrap-expect out to join without one")
 	}
-	if err := cmp.Or(c.validateEnrollment(), c.validateTLS()); err != nil {
+	if err := c.validateTLS(); err != nil {
 		return err
 	}
 	if err := c.Limits.Validate(); err != nil {

@@ -48,7 +48,7 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 	}
 	if given && (strings.TrimSpace(text) != "" || !transport.HoldsAuthority(cfg.DataDir)) {
 		if _, err := invite.Parse(text, invite.Join); err != nil {
-			return exitcode.Usagef("raftboard invite --node", "%v", err)
+			return exitcode.Usagef("", "%v", err)
 		}
 		cfg.Enrollment.JoinString = text
 	}
