@@ -14,6 +14,8 @@ lint)
 test)
   python_tools
   cd client/python
+  unset RAFTBOARD_PROFILE
+  export RAFTBOARD_CONFIG_DIR=/dev/null # so that no test finds the developer's profiles
   exec python -m pytest -p no:cacheprovider --disable-plugin-autoload "${@:2}"
   ;;
 *)

@@ -173,7 +173,8 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 		}
 	}
 	if p.Name != first {
-		remark = fmt.Sprintf("note: the profile %s keeps its login (%s), so this one is called %s", first, holder(first), p.Name)
+		remark = fmt.Sprintf("note: the profile %s keeps its login (%s), so this one is called %s; --profile %[1]s would replace it",
+			first, holder(first), p.Name)
 	}
 	return remark, nil
 }

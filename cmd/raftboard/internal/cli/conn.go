@@ -83,6 +83,9 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if cfg.TLS, err = rem.g.Secure(); err != nil {
 		return client.Config{}, err
 	}
+	if err := rem.g.nameOnlyOwnNode(&cfg); err != nil {
+		return client.Config{}, err
+	}
 	if (cfg.Token != "" || cfg.TokenFile != "") && cfg.TLS == nil {
 		return client.Config{}, exitcode.Usagef("a token needs TLS, so give --cacert FILE, or leave the token out for raftboard dev; "+
 			"for a proxy with a public certificate, give --server-name NAME",

@@ -1,14 +1,17 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/transport"
 )
@@ -50,6 +53,7 @@ func (g *Globals) signInAsNode() error {
 	if err != nil {
 		return g.noLocalAccess(err)
 	}
+	g.ownNode = access
 	if !g.Typed("endpoints") {
 		g.Endpoints, g.flags.Lookup("endpoints").Changed = []string{access.Endpoint}, true
 	}
@@ -63,6 +67,31 @@ func (g *Globals) signInAsNode() error {
 		}
 	}
 	return nil
+}
+
+// nameOnlyOwnNode expects the server name of --data-dir from that node alone, because the certificates of the others have
+// other names. The client gets that name as the node's address, and a dialer that knows where it is. Nodes that manage
+// their own certificates all have the name localhost, and need none of this.
+func (g *Globals) nameOnlyOwnNode(cfg *client.Config) (err error) {
+	own := g.ownNode
+	if own.ServerName == "" || own.ServerName == "localhost" || g.Typed("server-name") {
+		return nil
+	}
+	_, port, _ := net.SplitHostPort(own.Endpoint)
+	alias := net.JoinHostPort(own.ServerName, port)
+	if i := slices.Index(cfg.Endpoints, own.Endpoint); i >= 0 {
+		cfg.Endpoints = slices.Replace(slices.Clone(cfg.Endpoints), i, i+1, alias)
+	}
+	cfg.Dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr == alias {
+			addr = own.Endpoint
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	unnamed := *g
+	unnamed.serverName = ""
+	cfg.TLS, err = unnamed.Secure()
+	return err
 }
 
 func (g *Globals) noLocalAccess(err error) error {

@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
+	"raftboard/transport"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
 )
@@ -47,6 +48,7 @@ type Globals struct {
 	typed    map[string]bool // the flags on the command line
 	signedIn bool
 	login    login
+	ownNode  transport.LocalAccess // of --data-dir
 
 	given func(flag string) bool // tells whether the running command was given a flag
 }

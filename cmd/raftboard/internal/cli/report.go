@@ -142,7 +142,9 @@ func (rep Reporter) printRefusal(err error, step string) {
 		return
 	}
 	r := proto.CloneOf(e.Result)
-	r.Message, r.Hint = invite.Redact(r.Message), invite.Redact(r.Hint)
+	for _, text := range []*string{&r.Message, &r.Hint, &r.Field, &r.Key, &r.Loop} {
+		*text = invite.Redact(*text)
+	}
 	o := append(render.From(jsonform.Result(r)), render.Obj("next_step", step)...)
 	if perr := rep.Console.Out.Print(render.View{Object: o}); perr != nil {
 		rep.Console.Warn("%v", perr)

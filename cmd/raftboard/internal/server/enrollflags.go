@@ -85,7 +85,7 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 // sayNextStep tells who has just founded a cluster how to get into it.
 func (f *serveFlags) sayNextStep(*transport.Server) {
 	flag := ""
-	if f.cfg.DataDir != defaultDataDir {
+	if f.cfg.DataDir != cli.DefaultDataDir {
 		flag = " --data-dir " + hint.Quote(f.cfg.DataDir)
 	}
 	f.cfg.Logger.Info("this is a new cluster; on this machine, invite its nodes and its people",

@@ -38,7 +38,7 @@ intact: run the command again.`,
 			return nil
 		}})
 	c.Flags().StringVar(&to, "to", "", "the store to convert to, boltdb or wal; required")
-	c.Flags().StringVar(&dir, "data-dir", "/var/lib/raftboard", "the data directory of the stopped node")
+	c.Flags().StringVar(&dir, "data-dir", cli.DefaultDataDir, "the data directory of the stopped node")
 	cli.FromEnv(c.Flags(), "data-dir")
 	return c
 }

@@ -43,7 +43,7 @@ directories. docs/lost-majority.md has all steps.`,
 			}
 			return errors.Join(a.recoverFrom(ctx, survivor, f), survivor.Close())
 		}})
-	c.Flags().StringVar(&f.dir, "data-dir", "/var/lib/raftboard", "the data directory of the stopped node")
+	c.Flags().StringVar(&f.dir, "data-dir", cli.DefaultDataDir, "the data directory of the stopped node")
 	c.Flags().BoolVar(&f.force, "force", false, "recover even though a majority of the nodes' addresses answer")
 	cli.FromEnv(c.Flags(), "data-dir")
 	f.Declare(c.Flags())

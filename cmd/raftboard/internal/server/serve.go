@@ -29,8 +29,6 @@ import (
 	"raftboard/transport"
 )
 
-const defaultDataDir = "/var/lib/raftboard"
-
 type app struct {
 	g       *cli.Globals
 	console *cli.Console
@@ -109,7 +107,7 @@ func (f *serveFlags) declare(fs *pflag.FlagSet) {
 	cfg := &f.cfg
 	f.given = fs.Changed
 	fs.StringVar(&cfg.Name, "node-name", "", "the name of this node (default: the one in --data-dir, or else the host name)")
-	fs.StringVar(&cfg.DataDir, "data-dir", defaultDataDir, "keep the log and the snapshots in this directory")
+	fs.StringVar(&cfg.DataDir, "data-dir", cli.DefaultDataDir, "keep the log and the snapshots in this directory")
 	fs.StringVar(&cfg.LogStore, "log-store", "", "keep the log as wal or boltdb (default: as found in --data-dir, or else wal)")
 	fs.StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients and other nodes on this address")
 	fs.StringVar(&cfg.RaftAddr, "raft-addr", cfg.RaftAddr, "listen for Raft traffic on this address")
