@@ -26,6 +26,7 @@ def forget_environment() -> None:
     for name in list(os.environ):
         if name.startswith("RAFTBOARD_") and name != "RAFTBOARD_BIN":
             del os.environ[name]
+    os.environ["RAFTBOARD_PROFILE"] = "none"
 
 
 def free_addresses(count: int) -> list[str]:
@@ -75,8 +76,12 @@ class Cluster:
     def run(self, *arguments: str) -> str:
         return subprocess.check_output([self.binary, "--quiet", *arguments], cwd=self.folder, text=True)
 
-    def start(self, node: int) -> None:
+    def founding_flags(self, node: int) -> list[str]:
         tls = [f"--tls-cert=n{node}.crt", f"--tls-key=n{node}.key", "--tls-ca=ca.crt"]
+        peers = [f"--bootstrap-expect={len(self.urls)}", f"--join={','.join(self.grpc)}"]
+        return peers + (tls if self.secure else ["--auth=off"])
+
+    def start(self, node: int) -> None:
         command = [
             self.binary,
             "demo-node",  # This is `serve`, except that it ends when its standard input closes.
@@ -86,9 +91,7 @@ class Cluster:
             f"--grpc-addr={self.grpc[node]}",
             f"--raft-addr={self.raft[node]}",
             "--admin-addr=",
-            f"--bootstrap-expect={len(self.urls)}",
-            f"--join={','.join(self.grpc)}",
-            *(tls if self.secure else ["--auth=off"]),
+            *self.founding_flags(node),
             *self.flags,
         ]
         with open(self.folder / "nodes.log", "ab") as log:

@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from typing import Self
 
-from ._config import Config, File, default_timeout, parse_urls, read_token, setting, system_user
+from ._access import find_access, read_given
+from ._config import Config, File, default_timeout, setting, system_user
 from ._engine import Engine, Runner, engine
 from ._records import Object, Result
 from ._session import Request, Session
-from ._tls import TLSFiles
 
 
 class Client:
@@ -18,6 +18,8 @@ class Client:
         self,
         url: str | Sequence[str] | None = None,
         *,
+        profile: str | None = None,
+        login: str | None = None,
         board: str | None = None,
         token: str | None = None,
         token_file: File | None = None,
@@ -37,24 +39,18 @@ class Client:
         its variable, such as RAFTBOARD_TOKEN_FILE; that of `name` is RAFTBOARD_AS. Clients with the
         same `agent` count as one reader of shared files. A subagent names the `agent` of the client
         that started it as `parent_agent`. All durations are in seconds.
+
+        The URLs, the authority and the token that are still missing come from the `profile` that
+        `raftboard login` has saved, by default the current one, or from a `login` string.
         """
-        if token is None and token_file is None:
-            token, token_file = setting(None, "TOKEN"), setting(None, "TOKEN_FILE")
-        if token and token_file:
-            raise ValueError("give either a token or a token file, not both")
-        token_file = setting(token_file or "", "TOKEN_FILE")
-        token = read_token(token_file) if token_file else (token or "").strip()
-        cacert, cert, key_file = setting(cacert, "CACERT"), setting(cert, "CERT"), setting(key_file, "KEY_FILE")
-        urls = parse_urls(url, needs_tls=bool(cacert or cert))
+        given = read_given(url, token, token_file, cacert, cert, key_file)
+        access = find_access(given, profile, login)
         self._config = Config(
-            urls=urls,
+            **vars(access),
             board=setting(board, "BOARD") or "default",
-            name=setting(name, "AS") or ("" if token or cert else system_user()),
+            name=setting(name, "AS") or ("" if access.token or given.cert else system_user()),
             agent=agent,
             parent_agent=parent_agent,
-            token=token,
-            token_file=token_file,
-            tls=TLSFiles(cacert, cert, key_file) if any(url.scheme == "https" for url in urls) else None,
             server_name=setting(server_name, "SERVER_NAME"),
             incarnation=setting(incarnation, "INCARNATION"),
             timeout=default_timeout() if timeout is None else timeout,

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import SplitResult, urlsplit
 
+from ._login import JOIN_PREFIX, PREFIX
 from ._tls import TLSFiles
 
 File = str | os.PathLike[str]
@@ -18,15 +19,22 @@ _DURATION = r"(\d+(?:\.\d+)?)(ms|s|m|h)"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Config:
+class Access:
     urls: list[SplitResult]
+    tls: TLSFiles | None
+    token: str = field(repr=False)
+    token_file: str
+    origin: str = ""  # The profile or login string that gave some of these, as errors call it.
+    renewal: str = ""  # How to replace the token, if it came from there too.
+    passed_over: str = ""  # Ends a hint with the reason why the current profile was not used.
+
+
+@dataclass(frozen=True, kw_only=True)
+class Config(Access):
     board: str
     name: str
     agent: str
     parent_agent: str
-    token: str = field(repr=False)
-    token_file: str
-    tls: TLSFiles | None
     server_name: str
     incarnation: str
     timeout: float
@@ -39,7 +47,7 @@ class Config:
         if not self.timeout > 0:
             raise ValueError("timeout must be a positive number of seconds")
         for url in self.urls:
-            if self.token and url.scheme == "http" and not _is_loopback(url.hostname or ""):
+            if self.token and url.scheme == "http" and not is_loopback(url.hostname or ""):
                 raise ValueError(f"{url.geturl()} would get the token unencrypted: use https")
 
 
@@ -61,16 +69,10 @@ def read_token(path: str) -> str:
     return token
 
 
-def parse_urls(urls: str | Sequence[str] | None, needs_tls: bool) -> list[SplitResult]:
-    if urls is None:
-        urls = setting(None, "URL")
-        if not urls and setting(None, "ENDPOINTS"):
-            raise ValueError(
-                "RAFTBOARD_ENDPOINTS names gRPC ports: "
-                "start the nodes with --http-addr, and set RAFTBOARD_URL to their HTTP URLs"
-            )
-        urls = urls or f"{'https' if needs_tls else 'http'}://127.0.0.1:8972"
+def parse_urls(urls: str | Sequence[str]) -> list[SplitResult]:
     texts = urls.split(",") if isinstance(urls, str) else urls
+    if any(text.strip().startswith((PREFIX, JOIN_PREFIX)) for text in texts):  # Other errors would repeat the secret.
+        raise ValueError("the URL is a login or join string: pass a login string as login, or in RAFTBOARD_LOGIN")
     parsed = [urlsplit(check_header("url", text.strip().rstrip("/"))) for text in texts]
     if not parsed:
         raise ValueError("give at least one URL")
@@ -79,8 +81,6 @@ def parse_urls(urls: str | Sequence[str] | None, needs_tls: bool) -> list[SplitR
             raise ValueError("a URL cannot hold a credential: pass it as token")
         if url.scheme not in ("http", "https") or not url.hostname or url.port == 0 or url.query or url.fragment:
             raise ValueError(f"{url.geturl()!r} is not a node's URL: write it like http://127.0.0.1:8972")
-        if needs_tls and url.scheme == "http":
-            raise ValueError(f"{url.geturl()} does not use TLS: write https, or leave out cacert and cert")
     return parsed
 
 
@@ -100,7 +100,7 @@ def system_user() -> str:
     return re.sub(r"[^a-z0-9_-]", "-", user).lstrip("-_0123456789")[:48] or "anonymous"
 
 
-def _is_loopback(host: str) -> bool:
+def is_loopback(host: str) -> bool:
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:

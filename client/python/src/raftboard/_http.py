@@ -1,6 +1,7 @@
 """HTTP/1.1 over kept-alive connections, since the standard library has no client for asyncio."""
 
 import asyncio
+import math
 import re
 import ssl
 from typing import NamedTuple, cast
@@ -8,10 +9,11 @@ from urllib.parse import SplitResult
 
 from ._config import Config
 from ._engine import now
-from ._tls import refuses_client
+from ._tls import NotPinned, PinnedTLS, refuses_client, unverified_context
 
 IDLE_TIME = 30.0  # Nodes close an idle connection after two minutes.
 MAX_IDLE = 64
+MAX_UNVERIFIED_BYTES = 1 << 20
 PROBE_TIME = 2.0
 USER_AGENT = "raftboard-python"  # Release 0.2.0 sends none, and nodes show it cancelled items as parked.
 
@@ -40,13 +42,18 @@ class Connection(asyncio.Protocol):
         self.reader = asyncio.StreamReader()
         self.refusal: Exception | None = None
         self.heard = False
+        self.bytes_left = math.inf
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
 
     def data_received(self, data: bytes) -> None:
         self.heard = True
-        self.reader.feed_data(data)
+        self.bytes_left -= len(data)
+        if self.bytes_left < 0:
+            self.transport.abort()
+        else:
+            self.reader.feed_data(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
         if not self.heard and refuses_client(exc):
@@ -97,8 +104,23 @@ class Node:
             timer.cancel()
             if not (connection.transport.is_closing() or connection.reader.at_eof()):
                 return connection
+        if isinstance(self._tls, PinnedTLS) and not self._tls.authority:
+            self._tls.offer(await self._fetch_authorities())
+        return await self._open(self._tls.context() if self._tls else None)
+
+    async def _fetch_authorities(self) -> bytes:
+        """Nothing vouches for this connection, so it carries no credential and is never used again."""
+        connection = await self._open(unverified_context())
+        connection.bytes_left = MAX_UNVERIFIED_BYTES
+        response = await self._round_trip(connection, "GET", "/ca.crt", {}, b"")
+        connection.transport.abort()
+        if response.status != 200:
+            failure = ConnectionError if response.status in (408, 429) or response.status >= 500 else NotPinned
+            raise failure(f"GET /ca.crt got the answer {response.status} {response.body[:200]!r}")
+        return response.body
+
+    async def _open(self, context: ssl.SSLContext | None) -> Connection:
         port = self.url.port or (443 if self._tls else 80)
-        context = self._tls.context() if self._tls else None
         try:
             _, connection = await asyncio.get_running_loop().create_connection(
                 Connection, self.url.hostname or "", port, ssl=context, server_hostname=self._server_name

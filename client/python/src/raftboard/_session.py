@@ -1,6 +1,7 @@
 """Failover and exactly-once retries. The coroutines of this module run on the engine."""
 
 import asyncio
+import os
 import secrets
 import ssl
 from collections import Counter
@@ -18,6 +19,7 @@ from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._http import ClientRefused, Node, NotANode, Response
 from ._lanes import Lane
 from ._records import Object, decode, encode, given
+from ._tls import NotPinned, ProfileTLS
 
 if TYPE_CHECKING:
     from ._holding import Hold
@@ -116,6 +118,9 @@ class Session:
         self._rev = max(self._rev, call.rev)
         if 0 < call.rev < seen and call.shows_present:
             await self._check_rev(seen)
+        if answer.get("code") == "unauthenticated":
+            renewal = self.config.renewal and f"the token comes from {self.config.origin}: {self.config.renewal}"
+            answer["hint"] = (renewal or answer.get("hint", "")) + self.config.passed_over
         if "code" in answer:
             raise refusal(answer)
         return answer
@@ -177,7 +182,10 @@ class Session:
     def reload_token(self) -> None:
         if self.config.token_file:
             with suppress(OSError, ValueError):  # The caller then gets the refusal of the old token.
-                self.token = read_token(self.config.token_file)
+                token = read_token(self.config.token_file)
+                if self.config.renewal and isinstance(self.config.tls, ProfileTLS):
+                    self.config.tls.check_cluster(os.path.join(os.path.dirname(self.config.token_file), "ca.crt"))
+                self.token = token
 
     def move_on(self, failed: Node) -> None:
         failed.close_idle()
@@ -307,12 +315,14 @@ class Call:
         return answer
 
     def _misconfigured(self) -> bool:
-        lasting = ssl.SSLError | NotANode | ClientRefused
+        lasting = ssl.SSLError | NotANode | ClientRefused | NotPinned
         return all(isinstance(self.causes.get(node), lasting) for node in self.session.nodes)
 
     def _failure(self) -> Error:
         causes = [f"{node.url.geturl()}: {str(cause) or 'no answer'}" for node, cause in self.causes.items()]
         message = "; ".join(causes) or "the time ran out behind other calls that got no answer"
+        if origin := self.session.config.origin:
+            message = f"with {origin}: {message}"
         if self.in_doubt:
             hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
             return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
@@ -321,9 +331,11 @@ class Call:
             step = "check that cert has not expired, and that an authority which the nodes trust has issued it"
         elif any(isinstance(cause, Throttled) for cause in self.causes.values()):
             step = "send less, or raise the proxy's rate limit"
+        elif self._misconfigured() and origin:
+            step = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
         elif self._misconfigured():
             step = "check url, cacert and server_name"
-        return NotDone.make("unavailable", message, f"nothing was done: {step}")
+        return NotDone.make("unavailable", message, f"nothing was done: {step}{self.session.config.passed_over}")
 
 
 def _decode(response: Response) -> Object:

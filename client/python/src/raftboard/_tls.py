@@ -1,13 +1,21 @@
 """The files for TLS, which may be replaced while the client runs, and a server's refusal of them."""
 
+import base64
+import hashlib
 import os
 import re
 import ssl
 from contextlib import suppress
+from pathlib import Path
 
 from ._engine import log
 
 _REFUSING_ALERT = re.compile("ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|HANDSHAKE_FAILURE|DECRYPT_ERROR)")
+_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")
+
+
+class NotPinned(OSError):
+    """A server does not have the authority that a login string pins."""
 
 
 class TLSFiles:
@@ -38,12 +46,80 @@ class TLSFiles:
     def _load(self) -> ssl.SSLContext:
         cacert, cert, key_file = self._paths
         try:
-            context = ssl.create_default_context(cafile=cacert or None)
+            context = self._trusting(cacert)
             if cert:
                 context.load_cert_chain(cert, key_file or None)
         except OSError as error:
             raise ValueError(f"check the files {cacert=}, {cert=} and {key_file=}: {error}") from error
         return context
+
+    def _trusting(self, cacert: str) -> ssl.SSLContext:
+        return ssl.create_default_context(cafile=cacert or None)
+
+
+class ProfileTLS(TLSFiles):
+    """A later login may give the profile's name to another cluster, and neither may get the other's token."""
+
+    def __init__(self, cacert: str, authorities: frozenset[bytes], cert: str, key_file: str) -> None:
+        self._authorities = authorities  # As they were read last.
+        super().__init__(cacert, cert, key_file)
+
+    def check_cluster(self, cacert: str) -> frozenset[bytes]:
+        """Return the authorities of a file, or raise ValueError if the client trusts none of them yet."""
+        saved = read_certificates(cacert)
+        if saved.isdisjoint(self._authorities):
+            raise ValueError(f"{cacert} now belongs to another cluster, for which you need a new client")
+        return saved
+
+    def _trusting(self, cacert: str) -> ssl.SSLContext:
+        self._authorities = self.check_cluster(cacert)
+        return _trusting_only(b"".join(self._authorities))
+
+
+class PinnedTLS(TLSFiles):
+    """Trusts nobody until it has been offered the certificate that has the pinned hash."""
+
+    def __init__(self, pin: bytes, cert: str, key_file: str) -> None:
+        self._pin, self.authority = pin, b""
+        super().__init__("", cert, key_file)
+
+    def offer(self, bundle: bytes) -> None:
+        """The bundle may be anybody's, so the other certificates in it count for nothing."""
+        pinned = [der for der in _certificates(bundle) if hashlib.sha256(der).digest() == self._pin]
+        if not pinned:
+            raise NotPinned("it lacks the pinned authority: it is another cluster, or the authority was replaced")
+        if not self.authority:
+            self.authority = pinned[0]
+            self._context.load_verify_locations(cadata=self.authority)
+
+    def _trusting(self, cacert: str) -> ssl.SSLContext:
+        return _trusting_only(self.authority)
+
+
+def _trusting_only(authorities: bytes) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if authorities:
+        context.load_verify_locations(cadata=authorities)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # The cluster's authority may be an intermediate one.
+    return context
+
+
+def unverified_context() -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    return context
+
+
+def read_certificates(path: str) -> frozenset[bytes]:
+    return _certificates(Path(path).read_bytes())
+
+
+def _certificates(pem: bytes) -> frozenset[bytes]:
+    found = set()
+    for encoded in _CERTIFICATE.findall(pem):
+        with suppress(ValueError):  # A damaged certificate vouches for nobody.
+            found.add(base64.b64decode(encoded))
+    return frozenset(found)
 
 
 def refuses_client(error: BaseException | None) -> bool:

@@ -1,0 +1,182 @@
+"""Where to connect, whom to trust and what to show: arguments, then variables, then a profile or login string."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from urllib.parse import SplitResult, urlsplit
+
+from ._config import Access, File, is_loopback, parse_urls, read_token, setting
+from ._login import JOIN_PREFIX, PREFIX, Login, parse_login
+from ._profile import NO_PROFILE, Profile, current_name, read_profile
+from ._tls import PinnedTLS, ProfileTLS, TLSFiles, read_certificates
+
+
+@dataclass(frozen=True, kw_only=True)
+class Given:
+    """What the arguments and variables say. None means that they say nothing."""
+
+    urls: list[SplitResult] | None
+    endpoints: list[str]  # Those of the command line, if no URL is given.
+    token: str | None = field(repr=False)
+    token_file: str
+    cacert: str | None
+    cert: str
+    key_file: str
+
+    @property
+    def has_credential(self) -> bool:
+        return self.token is not None or bool(self.cert)
+
+
+def read_given(
+    url: str | Sequence[str] | None,
+    token: str | None,
+    token_file: File | None,
+    cacert: File | None,
+    cert: File | None,
+    key_file: File | None,
+) -> Given:
+    if token is None and token_file is None:
+        token, token_file = setting(None, "TOKEN") or None, setting(None, "TOKEN_FILE") or None
+    if token and token_file:
+        raise ValueError("give either a token or a token file, not both")
+    path = setting(token_file or "", "TOKEN_FILE")
+    if token is not None or token_file is not None:
+        token = read_token(path) if path else (token or "").strip()
+    if token and token.startswith((PREFIX, JOIN_PREFIX)):
+        raise ValueError("the token is a login or join string: pass a login string as login, or in RAFTBOARD_LOGIN")
+    if url is None:
+        url = setting(None, "URL") or None
+    return Given(
+        urls=None if url is None else parse_urls(url),
+        endpoints=setting(None, "ENDPOINTS").replace(",", " ").split() if url is None else [],
+        token=token,
+        token_file=path,
+        cacert=setting(cacert, "CACERT") or (None if cacert is None else ""),
+        cert=setting(cert, "CERT"),
+        key_file=setting(key_file, "KEY_FILE"),
+    )
+
+
+def find_access(given: Given, profile: str | None, login: str | None) -> Access:
+    if profile and profile != NO_PROFILE and login:
+        raise ValueError("give either a profile or a login string, not both")
+    if profile is None and login is None:
+        profile = setting(None, "PROFILE") or None
+        if profile is None:
+            login = setting(None, "LOGIN")
+    if login:
+        parsed = parse_login(login)
+        saved = _saved_from(parsed) if profile is None else None
+        return _with_profile(given, saved) if saved else _with_login(given, parsed)
+    if profile is None:
+        return _with_current_profile(given)
+    return _alone(given) if profile in ("", NO_PROFILE) else _with_profile(given, read_profile(profile))
+
+
+def _saved_from(login: Login) -> Profile | None:
+    """`raftboard login` reads the same variable, and its profile knows the nodes' real URLs."""
+    with suppress(ValueError):  # The string works without a profile.
+        if (name := current_name()) and (saved := read_profile(name)).token == login.token and saved.urls:
+            return saved
+    return None
+
+
+def _with_current_profile(given: Given) -> Access:
+    """Nobody named this profile, so it gives way to settings that are meant for another cluster."""
+    urls = given.urls or []
+    complete = urls and given.cacert is not None and given.has_credential
+    if complete or any(url.scheme == "http" for url in urls) or (name := current_name()) in ("", NO_PROFILE):
+        return _alone(given)
+    saved = read_profile(name)
+    known = {urlsplit(url).netloc for url in saved.urls}
+    if given.endpoints and set(given.endpoints).isdisjoint(saved.endpoints):
+        return _alone(given)
+    if _has_other_authority(given, saved):
+        reason = "cacert or RAFTBOARD_CACERT names another authority"
+    elif urls and all(is_loopback(url.hostname or "") and url.netloc not in known for url in urls):
+        reason = "the URLs are on loopback; pass it as profile to use it there too"
+    else:
+        return _with_profile(given, saved)
+    return replace(_alone(given), passed_over=f"; the profile {name!r} was not used, because {reason}")
+
+
+def _has_other_authority(given: Given, saved: Profile) -> bool:
+    if not given.cacert:
+        return given.cacert is not None  # An empty one stands for the authorities of the system.
+    try:
+        authorities = read_certificates(given.cacert)
+    except OSError as error:
+        raise ValueError(f"check the file cacert={given.cacert!r}: {error}") from error
+    return not authorities or not authorities <= saved.authorities
+
+
+def _alone(given: Given) -> Access:
+    if given.endpoints:
+        raise ValueError(
+            "RAFTBOARD_ENDPOINTS names gRPC ports: "
+            "start the nodes with --http-addr, and set RAFTBOARD_URL to their HTTP URLs"
+        )
+    needs_tls = bool(given.cacert or given.cert)
+    urls = given.urls or parse_urls(f"{'https' if needs_tls else 'http'}://127.0.0.1:8972")
+    if needs_tls:
+        _require_https(urls, "leave out cacert and cert")
+    uses_tls = any(url.scheme == "https" for url in urls)
+    tls = TLSFiles(given.cacert or "", given.cert, given.key_file) if uses_tls else None
+    return Access(urls=urls, tls=tls, token=given.token or "", token_file=given.token_file)
+
+
+def _with_profile(given: Given, saved: Profile) -> Access:
+    origin = f"the profile {saved.name!r}"
+    if not (given.urls or saved.urls):
+        raise ValueError(
+            f"{origin} knows no HTTP port: pass url or set RAFTBOARD_URL, "
+            "or start the nodes with --http-addr and run `raftboard login` again"
+        )
+    try:
+        urls = given.urls or parse_urls(saved.urls)
+    except ValueError as error:
+        raise ValueError(f"{origin} cannot be used: {error}") from error
+    if _has_other_authority(given, saved):
+        return _with_own_authority(given, urls, origin)
+    _require_https(urls, f'pass profile="none" to do without {origin}')
+    tls = ProfileTLS(given.cacert or saved.cacert, saved.authorities, given.cert, given.key_file)
+    token, token_file = (given.token, given.token_file) if given.has_credential else (saved.token, saved.token_file)
+    renewal = f"get a new login string, and run `raftboard login STRING --profile {saved.name}`"
+    own = token_file == saved.token_file
+    return Access(
+        urls=urls, tls=tls, token=token or "", token_file=token_file, origin=origin, renewal=renewal if own else ""
+    )
+
+
+def _with_login(given: Given, login: Login) -> Access:
+    origin = "the login string"
+    if not (given.urls or login.urls()):
+        raise ValueError(
+            f"{origin} names only the gRPC ports {', '.join(login.endpoints)}, which are not the usual ones: "
+            "pass the nodes' HTTP URLs as url, or in RAFTBOARD_URL"
+        )
+    urls = given.urls or parse_urls(login.urls())
+    if given.cacert is not None:
+        return _with_own_authority(given, urls, origin)
+    _require_https(urls, f'pass login="" to do without {origin}')
+    tls = PinnedTLS(login.pin, given.cert, given.key_file)
+    if given.has_credential:
+        return Access(urls=urls, tls=tls, token=given.token or "", token_file=given.token_file, origin=origin)
+    renewal = "get a new one with `raftboard invite NAME`"
+    return Access(urls=urls, tls=tls, token=login.token, token_file="", origin=origin, renewal=renewal)
+
+
+def _with_own_authority(given: Given, urls: list[SplitResult], origin: str) -> Access:
+    if not given.has_credential:
+        raise ValueError(
+            f"the token of {origin} goes only to servers that its own authority vouches for: "
+            "leave out cacert and RAFTBOARD_CACERT, or give a token too"
+        )
+    return replace(_alone(replace(given, urls=urls, endpoints=[])), origin="" if given.urls else origin)
+
+
+def _require_https(urls: list[SplitResult], otherwise: str) -> None:
+    for url in urls:
+        if url.scheme == "http":
+            raise ValueError(f"{url.geturl()} does not use TLS: write https, or {otherwise}")

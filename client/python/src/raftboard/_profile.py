@@ -1,0 +1,68 @@
+"""The profiles that `raftboard login` saves."""
+
+import json
+import os
+import re
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from ._config import read_token, setting
+from ._tls import read_certificates
+
+NO_PROFILE = "none"
+_VERSION = 1
+
+
+@dataclass(frozen=True)
+class Profile:
+    name: str
+    urls: list[str]
+    endpoints: list[str]
+    cacert: str
+    authorities: frozenset[bytes]
+    token_file: str
+    token: str = field(repr=False)
+
+
+def config_dir() -> Path:
+    if given := setting(None, "CONFIG_DIR").strip():
+        return Path(given).absolute()
+    return Path(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "raftboard").absolute()
+
+
+def current_name() -> str:
+    """A directory that cannot be entered has no current profile, because a service often has another user's HOME."""
+    path = config_dir() / "current"
+    try:
+        return path.read_text(encoding="utf-8-sig", errors="replace").strip() if os.path.exists(path) else ""
+    except OSError as error:
+        raise ValueError(f"the current profile's name cannot be read ({error}): set RAFTBOARD_PROFILE") from error
+
+
+def read_profile(name: str) -> Profile:
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}", name):  # It may be a secret, so the error leaves it out.
+        raise ValueError("that is no profile's name: `raftboard profile list` shows them; a login string goes in login")
+    folder = config_dir() / "profiles" / name
+    cacert, token_file = str(folder / "ca.crt"), str(folder / "token")
+    login = f"run `raftboard login STRING --profile {name}`"
+    if not os.path.lexists(folder):
+        raise ValueError(f"there is no profile {name!r} in {config_dir()}: {login}, or see `raftboard profile list`")
+    try:
+        saved = json.loads((folder / "profile.json").read_bytes())
+        if not isinstance(saved, dict) or saved.get("version") != _VERSION:
+            raise ValueError(f"profile.json is not of version {_VERSION}, the only one that this package reads")
+        urls, endpoints = _texts(saved.get("urls")), _texts(saved.get("endpoints"))
+        token = read_token(token_file)
+        if not (authorities := read_certificates(cacert)):
+            raise ValueError(f"{cacert} holds no certificate")
+    except (OSError, ValueError, RecursionError) as error:
+        raise ValueError(f"the profile {name!r} cannot be used ({error}): {login}") from error
+    return Profile(name, urls, endpoints, cacert, authorities, token_file, token)
+
+
+def _texts(value: object) -> list[str]:
+    if value is None:
+        return []
+    if not (isinstance(value, list) and all(isinstance(text, str) for text in value)):
+        raise ValueError("urls and endpoints in profile.json must be lists of strings")
+    return value
