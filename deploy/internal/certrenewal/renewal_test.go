@@ -20,13 +20,13 @@ raftboard token create worker >worker.token
 raftboard work 'claims/*' --token-file worker.token -- cat &>work.log &
 echo $! >work.pid
 call() { if out=$("${@:2}" 2>&1); then echo >>$1.ok; else echo "$(date +%T) ${*:2}: $out" >>failed; fi; sleep 0.3; }
-while [[ -e post.on ]]; do
+(while [[ -e post.on ]]; do
 	call post raftboard post claims/$((++i)) $i --endpoints n$((i % 3 + 1)):8970,n$(((i + 1) % 3 + 1)):8970
 	sleep 0.3
-done &>/dev/null && touch post.ended &
-while [[ -e curl.on ]]; do
+done; touch post.ended) &>/dev/null &
+(while [[ -e curl.on ]]; do
 	call curl curl -sS --fail --cacert ` + machines.ProfileAuthority + ` --oauth2-bearer $(<worker.token) https://n$((++i % 3 + 1)):8972/v1/whoami
-done &>/dev/null && touch curl.ended &`
+done; touch curl.ended) &>/dev/null &`
 
 func TestCertificatesOfOneMinuteRenewUnderLoadWithoutAFailedCall(t *testing.T) {
 	n := machines.SecuredCluster(t, shortLife)
@@ -64,7 +64,10 @@ func TestCertificatesOfOneMinuteRenewUnderLoadWithoutAFailedCall(t *testing.T) {
 	posted := strings.TrimSpace(workstation.Run("wc -l <post.ok"))
 	workstation.Eventually("test $(raftboard results 'claims/*' -o jsonl | wc -l) = " + posted)
 	workstation.Run("kill $(<work.pid)")
-	t.Logf("%s items were posted and done; work said:\n%s", posted, workstation.Run("cat work.log"))
+	said := workstation.Eventually("! kill -0 $(<work.pid) && cat work.log")
+	if !strings.Contains(said, "done "+posted+"  failed 0") {
+		t.Errorf("%s items were posted, and work said:\n%s", posted, said)
+	}
 	n.WantNoStringInLogs()
 }
 

@@ -49,15 +49,19 @@ func TestUpgradeAndReturn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path := range strings.SplitSeq(strings.TrimSpace(string(paths)), "\n") {
+	releases := strings.Split(strings.TrimSpace(string(paths)), "\n")
+	for i, path := range releases {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
-			upgradeAndReturn(t, machines.Quote(path))
+			c := upgradeAndReturn(t, machines.Quote(path))
+			if i == len(releases)-1 { // by now the clusters are alike
+				letTheNodesManageTheirCertificates(c)
+			}
 		})
 	}
 }
 
-func upgradeAndReturn(t *testing.T, released string) {
+func upgradeAndReturn(t *testing.T, released string) *cluster {
 	n := machines.New(t, "workstation", "n1", "n2", "n3")
 	for _, node := range nodes {
 		n.On(node).Run("install " + released + " /usr/bin/raftboard")
@@ -82,8 +86,11 @@ func upgradeAndReturn(t *testing.T, released string) {
 	want(released, level)
 	c.follow("2. Install the new version", "3. Raise the feature level")
 	want("/usr/bin/raftboard", fmt.Sprint(boardpb.MaxLevel))
+	return c
+}
 
-	c.wantRefusal("raftboard invite --node", "--init")
+func letTheNodesManageTheirCertificates(c *cluster) {
+	c.wantRefusal("raftboard invite --node", "cannot admit a node")
 	c.follow("Let the nodes manage their certificates")
 	c.Run(`for node in n1 n2 n3; do
 		openssl s_client -connect $node:8972 </dev/null | openssl x509 | diff - <(ssh $node openssl x509 -in /var/lib/raftboard/tls/node.crt)
@@ -140,15 +147,22 @@ func TestFullDisk(t *testing.T) {
 
 func TestReplaceTheAuthority(t *testing.T) {
 	c := start(t, "docs/rotate-certificates.md")
-	c.Run("scp n1:/var/lib/raftboard/tls/* .; cp ca.crt old-authority.crt")
+	c.Run("scp n1:/var/lib/raftboard/tls/* .; cp ca.crt old-authority.crt; raftboard invite bob >bob.string")
+	const bobLogsIn = "RAFTBOARD_CONFIG_DIR=bob raftboard login --file bob.string"
+	c.Run(bobLogsIn)
 	const whoami = "curl -sS --fail https://n2:8972/v1/whoami --cacert "
 	const leaked = " --cert node.crt --key node.key"
 	c.Run(whoami + machines.ProfileAuthority + leaked)
 	for _, step := range []string{"1. Trust both authorities", "2. Switch to the new key", "3. Drop the old authority"} {
 		c.follow(step)
 		c.wantData(nodes...)
-		c.Run(whoami + machines.ProfileAuthority + ` --header "Authorization: Bearer $(<worker.token)"`)
+		c.Run(whoami + machines.ProfileAuthority + " --oauth2-bearer $(<worker.token)")
+		if strings.HasPrefix(step, "1.") {
+			c.Run(bobLogsIn)
+		}
 	}
+	c.wantText(c.Run("RAFTBOARD_CONFIG_DIR=bob raftboard token whoami"), "bob")
+	c.wantRefusal(bobLogsIn, "authority")
 	c.wantRefusal(whoami+machines.ProfileAuthority+leaked, "curl: (")
 	c.wantRefusal(whoami+"old-authority.crt", "curl: (60)")
 	c.Run("test $(grep -c BEGIN " + machines.ProfileAuthority + ") = 1")
