@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/concurrent"
+	"raftboard/internal/hint"
 	"raftboard/internal/jsonform"
 	"raftboard/transport"
 )
@@ -27,6 +28,7 @@ type inviteFlags struct {
 	cli.ScopeFlags
 	node      bool
 	addresses []string
+	out       stringFile
 }
 
 func (a *app) inviteCommand() *cobra.Command {
@@ -44,14 +46,19 @@ raftboard invite ci --boards default --keys 'claims/**' --ttl 24h`,
 		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			cred, err := f.credential(c.Flags(), args)
-			if err != nil {
+			if err := cmp.Or(err, f.out.check(c.Flags())); err != nil {
 				return err
+			}
+			if f.out.kept() {
+				a.console.Warn("%s exists and was kept, so nobody was invited.", f.out.path)
+				return nil
 			}
 			return a.invite(ctx, f, cred)
 		}})
 	c.Flags().BoolVar(&f.node, "node", false, "print a join string for new nodes")
 	f.Declare(c.Flags(), "never, or 1h with --node")
 	c.Flags().StringSliceVar(&f.addresses, "address", nil, "name these gRPC addresses in the string, as behind NAT (default: the nodes' own)")
+	f.out.declare(c.Flags())
 	return c
 }
 
@@ -73,30 +80,51 @@ func (f *inviteFlags) credential(flags *pflag.FlagSet, args []string) (*boardpb.
 	return nil, nil
 }
 
-func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credential) error {
+// request makes a join string if cred is nil, and otherwise a login string.
+func (a *app) request(ctx context.Context, f inviteFlags, cred *boardpb.Credential) (made client.Invitation, err error) {
 	if err := a.signIn(ctx); err != nil {
-		return err
+		return made, err
 	}
 	c, err := a.remote.Connect(ctx)
 	if err != nil {
-		return err
+		return made, err
 	}
-	var made client.Invitation
-	kind, principal, next := "node", "join", "On each new node, run: raftboard serve --join STRING"
-	if f.node {
+	if cred == nil {
 		made, err = c.InviteNode(ctx, f.TTL, f.addresses...)
 	} else {
-		kind, principal, next = "login", cred.Principal, "On the machine of "+cred.Principal+", run: raftboard login STRING"
 		made, err = c.Invite(ctx, cred, f.TTL, f.addresses...)
 	}
 	if errors.Is(err, client.ErrForbidden) {
-		return a.console.ForOperators(cli.Refused(err))
+		return made, a.console.ForOperators(cli.Refused(err))
 	}
 	if err != nil {
-		return cli.Refused(err)
+		return made, cli.Refused(err)
+	}
+	return made, nil
+}
+
+func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credential) (err error) {
+	var made client.Invitation
+	joinWith, loginWith := "--join STRING", "STRING"
+	if f.out.wanted() {
+		err = f.out.write(func() (text string, err error) {
+			made, err = a.request(ctx, f, cred)
+			return made.Text, err
+		})
+		made.Text = "" // the output may end up in a log
+		joinWith, loginWith = "--join-file "+hint.Quote(f.out.path), "--file "+hint.Quote(f.out.path)
+	} else {
+		made, err = a.request(ctx, f, cred)
+	}
+	if err != nil {
+		return err
+	}
+	kind, principal, next := "node", "join", "On each new node, run: raftboard serve "+joinWith
+	if !f.node {
+		kind, principal, next = "login", cred.Principal, "On the machine of "+cred.Principal+", run: raftboard login "+loginWith
 	}
 	object := render.From(jsonform.Invitation(made.ID, made.Text, kind, principal, made.Endpoints, f.TTL))
-	if err := a.console.Out.Print(render.View{Object: object, Names: []string{made.ID}, Text: made.Text}); err != nil {
+	if err := a.console.Out.Print(render.View{Object: object, Names: []string{made.ID}, Text: cmp.Or(made.Text, "wrote "+f.out.path)}); err != nil {
 		return err
 	}
 	expiry := "does not expire"
@@ -128,7 +156,8 @@ func (a *app) signIn(ctx context.Context) error {
 	return a.g.SignInAsLocalNode(dir)
 }
 
-// directoryWithin is how long a node that was just started may take to create its directory. A mistyped name costs as much.
+// directoryWithin is how long a node that was just started may take to create its directory, unless --timeout is given.
+// A mistyped name costs as much.
 const directoryWithin = 3 * time.Second
 
 // awaitNode gives a node that has only just started the time to listen. Signing in reports one that does not.
@@ -145,7 +174,7 @@ func (a *app) awaitNode(ctx context.Context, dir string) {
 			return
 		}
 		_, missing := os.Stat(dir)
-		hopeless := err != nil && !errors.Is(err, fs.ErrNotExist) || missing != nil && time.Since(began) > directoryWithin
+		hopeless := err != nil && !errors.Is(err, fs.ErrNotExist) || missing != nil && time.Since(began) > directoryWithin && !a.g.Typed("timeout")
 		if hopeless || concurrent.Sleep(ctx, 100*time.Millisecond) != nil {
 			return
 		}
