@@ -3,7 +3,7 @@ name: raftboard
 
 x-container: &container
   image: raftboard:local
-  pull_policy: never # no image is published: the service certs builds it
+  pull_policy: never # no image is published: the service invite builds it
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -16,7 +16,7 @@ x-node: &node
   mem_limit: 2g
   tmpfs: ["/tmp:mode=1777"]
   depends_on:
-    certs: {condition: service_completed_successfully}
+    invite: {condition: service_completed_successfully}
   healthcheck:
     test: [CMD, raftboard, status, --check, --local]
     interval: 5s
@@ -26,37 +26,35 @@ x-node: &node
 x-environment: &environment
   GOMEMLIMIT: 1638MiB # 80 % of mem_limit
   RAFTBOARD_DATA_DIR: /var/lib/raftboard/data
-  RAFTBOARD_GRPC_ADDR: ":8970"
-  RAFTBOARD_RAFT_ADDR: ":8971"
-  RAFTBOARD_HTTP_ADDR: ":8972"
   RAFTBOARD_ADMIN_ADDR: ":8973"
-  RAFTBOARD_BOOTSTRAP_EXPECT: "3"
-  RAFTBOARD_JOIN: n1:8970,n2:8970,n3:8970
-  RAFTBOARD_TLS_CA: /tls/ca.crt
-  RAFTBOARD_TLS_CERT: /tls/node.crt
-  RAFTBOARD_TLS_KEY: /tls/node.key
+  RAFTBOARD_JOIN_FILE: /join/string
   # The health check and `docker compose exec` sign in with the node's certificate.
-  RAFTBOARD_CACERT: /tls/ca.crt
-  RAFTBOARD_CERT: /tls/node.crt
-  RAFTBOARD_KEY_FILE: /tls/node.key
+  RAFTBOARD_CACERT: /var/lib/raftboard/data/tls/ca.crt
+  RAFTBOARD_CERT: /var/lib/raftboard/data/tls/node.crt
+  RAFTBOARD_KEY_FILE: /var/lib/raftboard/data/tls/node.key
 
 services:
-  # This service creates or renews the certificate and exits. No other one sees the authority's key.
-  certs:
-    <<: *container
-    build: {context: .., dockerfile: deploy/Dockerfile}
-    command: [cert, ensure, --ca=/ca, --out=/tls, "--host=n1,n2,n3,localhost,127.0.0.1"]
-    network_mode: none
-    volumes: ["ca:/ca", "tls:/tls"]
-
+  # n1 founds the cluster only while /join/string does not exist. After the loss of its volume it joins like the others.
   n1:
     <<: *node
+    command: [serve, --init]
+    depends_on: {}
     environment:
       <<: *environment
       RAFTBOARD_NODE_NAME: n1
       RAFTBOARD_ADVERTISE: n1
     ports: ["127.0.0.1:8970:8970", "127.0.0.1:8972:8972"]
-    volumes: ["n1:/var/lib/raftboard", "tls:/tls:ro"]
+    volumes: ["n1:/var/lib/raftboard", "join:/join"]
+
+  # This service writes the join string and exits. Later it finds the file, and so needs no majority for the nodes to start.
+  invite:
+    <<: *container
+    build: {context: .., dockerfile: deploy/Dockerfile} # needs BuildKit
+    command: [invite, --node, --out=/join/string, --if-exists=keep, --data-dir=/var/lib/raftboard/data, "--endpoints=n1:8970",
+      --timeout=1m, --leader-wait=1m]
+    depends_on:
+      n1: {condition: service_started}
+    volumes: ["n1:/var/lib/raftboard:ro", "join:/join"]
 
   n2:
     <<: *node
@@ -65,7 +63,7 @@ services:
       RAFTBOARD_NODE_NAME: n2
       RAFTBOARD_ADVERTISE: n2
     ports: ["127.0.0.1:8980:8970", "127.0.0.1:8982:8972"]
-    volumes: ["n2:/var/lib/raftboard", "tls:/tls:ro"]
+    volumes: ["n2:/var/lib/raftboard", "join:/join"]
 
   n3:
     <<: *node
@@ -74,11 +72,10 @@ services:
       RAFTBOARD_NODE_NAME: n3
       RAFTBOARD_ADVERTISE: n3
     ports: ["127.0.0.1:8990:8970", "127.0.0.1:8992:8972"]
-    volumes: ["n3:/var/lib/raftboard", "tls:/tls:ro"]
+    volumes: ["n3:/var/lib/raftboard", "join:/join"]
 
 volumes:
-  ca:
-  tls:
+  join:
   n1:
   n2:
   n3:
