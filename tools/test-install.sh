@@ -6,7 +6,7 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 trap 'echo "$0:$LINENO: this check failed: $BASH_COMMAND" >&2' ERR
 
-export REPOSITORY=file://$PWD
+export REPOSITORY=file://$PWD RAFTBOARD_CONFIG_DIR=$scratch/config
 manual=$PWD/docs/install.md
 block() { sed -n "/^## $1\$/,/^## /p" "$manual" | sed -n '/^```sh$/,/^```$/p' | grep -v '^```'; }
 is_static() { ! ldd "$1" >/dev/null 2>&1 && "$1" version; }
