@@ -3,9 +3,11 @@ package client_test
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -348,19 +350,25 @@ func TestALeaderThatMovedIsFoundAtItsNewAddress(t *testing.T) {
 	})
 }
 
-func TestAClientBehindAProxyWaitsOnlyOnceForEachMemberThatItCannotReach(t *testing.T) {
+func TestAClientReturnsToItsProxyAtOnceIfNoMemberIsInReach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 3})
 		follower, leader := cluster.Addr(cluster.Follower()), cluster.Addr(cluster.Leader())
-		var open, reachedLeader atomic.Bool
+		var outage, membersOpen, reachedLeader atomic.Bool
+		throughProxy := make(chan net.Conn, 8)
 		c, err := client.Dial(client.Config{Endpoints: []string{"proxy:443"}, As: "w1", Dialer: func(ctx context.Context, addr string) (net.Conn, error) {
-			if addr == "proxy:443" {
-				addr = follower
-			} else if !open.Load() { // a firewall drops the packets
+			switch {
+			case addr != "proxy:443" && membersOpen.Load():
+				return cluster.Dialer("w1")(ctx, addr)
+			case addr != "proxy:443":
+				return nil, errors.New("no route to host")
+			case outage.Load(): // the packets get lost
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return cluster.Dialer("w1")(ctx, addr)
+			conn, err := cluster.Dialer("w1")(ctx, follower)
+			throughProxy <- conn
+			return conn, err
 		}, OnState: func(s client.State) {
 			if s.Kind == client.StateConnected && s.Endpoint == leader {
 				reachedLeader.Store(true)
@@ -370,23 +378,34 @@ func TestAClientBehindAProxyWaitsOnlyOnceForEachMemberThatItCannotReach(t *testi
 			t.Fatal(err)
 		}
 		defer func() { _ = c.Close() }()
-		slowWrites := func(of int) (slow int) {
-			for range of {
-				began := time.Now()
-				res, err := c.Board("").Do(t.Context(), anAppend())
-				ok(t, "append", res, err)
-				if time.Since(began) > 200*time.Millisecond {
-					slow++
-				}
-				time.Sleep(2 * time.Second)
+		write := func() {
+			if _, err := c.Board("").Do(t.Context(), anAppend()); err != nil {
+				t.Error(err)
 			}
-			return slow
+			time.Sleep(2 * time.Second)
 		}
-		if slow := slowWrites(20); slow > 2 {
-			t.Errorf("%d of 20 writes waited for a member", slow)
+		write()
+		write()
+
+		// Each call that meets the silence lengthens the proxy's pause, until it is far longer than the members'.
+		outage.Store(true)
+		_ = (<-throughProxy).Close()
+		synctest.Wait()
+		hurried, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var writers sync.WaitGroup
+		for range 16 {
+			writers.Go(func() { _, _ = c.Board("").Do(hurried, anAppend()) })
 		}
-		open.Store(true)
-		if slowWrites(4); !reachedLeader.Load() {
+		writers.Wait()
+		outage.Store(false)
+		time.Sleep(2 * time.Second)
+		write()
+
+		membersOpen.Store(true)
+		write()
+		write()
+		if !reachedLeader.Load() {
 			t.Error("the client does not use the leader, although it can reach it now")
 		}
 	})

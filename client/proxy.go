@@ -7,8 +7,8 @@ import (
 )
 
 // outOfReach tells that an endpoint which the client has learned failed, and is still not connected. Behind a proxy or
-// a mapped port that lasts for ever, so the endpoint connects in the background, and no call waits for it. Called with
-// router.mu held.
+// a mapped port that lasts for ever, so the endpoint only connects in the background. If calls went on trying it, they
+// would never return to a proxy that has a longer pause after an outage. Called with router.mu held.
 func (e *endpoint) outOfReach() bool {
 	if e.configured || e.health.failures == 0 || e.connected() {
 		return false
