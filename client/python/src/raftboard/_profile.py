@@ -56,7 +56,8 @@ def read_profile(name: str) -> Profile:
         if not (authorities := read_certificates(cacert)):
             raise ValueError(f"{cacert} holds no certificate")
     except (OSError, ValueError, RecursionError) as error:
-        raise ValueError(f"the profile {name!r} cannot be used ({error}): {login}") from error
+        cause = f"{folder / 'profile.json'}: {error}" if isinstance(error, json.JSONDecodeError) else error
+        raise ValueError(f"the profile {name!r} cannot be used ({cause}): {login}") from error
     return Profile(name, urls, endpoints, cacert, authorities, token_file, token)
 
 
