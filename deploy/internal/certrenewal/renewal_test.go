@@ -3,10 +3,8 @@
 package certrenewal
 
 import (
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"raftboard/deploy/internal/machines"
 )
@@ -40,15 +38,15 @@ func TestCertificatesOfOneMinuteRenewUnderLoadWithoutAFailedCall(t *testing.T) {
 	sleeper.Run("systemctl stop raftboard")
 
 	// Its certificate is the youngest, so the first ones of the other nodes expire before it.
-	left := time.Until(expiry(t, sleeper))
-	if left > time.Minute {
-		t.Fatalf("the certificate has %v left", left)
-	}
-	time.Sleep(left + time.Second)
+	sleeper.Run(`lasts() { openssl x509 -in /var/lib/raftboard/tls/node.crt -noout -checkend $1; }
+		test -s /var/lib/raftboard/tls/node.crt
+		if lasts 61; then exit 1; fi
+		while lasts 0; do sleep 1; done`)
 	workstation.Run(": >curl.ok")
 	workstation.Eventually("test $(wc -l <curl.ok) -ge 3 -o -s failed")
 	workstation.Run("rm curl.on") // curl knows one node at a time, and cannot bridge its restart
 	workstation.Eventually("test -e curl.ended")
+	wantNoFailedCall(t, workstation)
 
 	sleeper.Run("systemctl start raftboard")
 	n.On("n1").Run("systemctl restart raftboard")
@@ -58,9 +56,7 @@ func TestCertificatesOfOneMinuteRenewUnderLoadWithoutAFailedCall(t *testing.T) {
 	}
 	workstation.Run("rm post.on")
 	workstation.Eventually("test -e post.ended")
-	if failed := workstation.Run("cat failed"); failed != "" {
-		t.Fatalf("these calls failed:\n%s", failed)
-	}
+	wantNoFailedCall(t, workstation)
 	posted := strings.TrimSpace(workstation.Run("wc -l <post.ok"))
 	workstation.Eventually("test $(raftboard results 'claims/*' -o jsonl | wc -l) = " + posted)
 	workstation.Run("kill $(<work.pid)")
@@ -71,12 +67,9 @@ func TestCertificatesOfOneMinuteRenewUnderLoadWithoutAFailedCall(t *testing.T) {
 	n.WantNoStringInLogs()
 }
 
-func expiry(t *testing.T, m *machines.Machine) time.Time {
+func wantNoFailedCall(t *testing.T, workstation *machines.Machine) {
 	t.Helper()
-	out := m.Run(`date +%s --date "$(openssl x509 -in /var/lib/raftboard/tls/node.crt -noout -enddate | cut -d= -f2)"`)
-	seconds, err := strconv.ParseInt(strings.TrimSpace(out), 10, 64)
-	if err != nil {
-		t.Fatal(err)
+	if failed := workstation.Run("cat failed"); failed != "" {
+		t.Fatalf("these calls failed:\n%s", failed)
 	}
-	return time.Unix(seconds, 0)
 }
