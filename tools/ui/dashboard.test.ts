@@ -3,11 +3,12 @@ import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
+import { accessTests } from "./access.ts";
 import { newBoard, numbered, researchBoard } from "./boards.ts";
 import { api, binary, createToken, eventually, kill, nodes, openTab, operator, origin, shutDown, start, untilHealthy } from "./harness.ts";
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
-import { audit, button, confirm, follow, go, open, see } from "./user.ts";
+import { audit, button, confirm, follow, go, open, see, tabTo } from "./user.ts";
 
 // The demo runs beside the first tests, because it waits before its first failover.
 const demo = spawn(binary, ["demo", "--ui", "--workers", "2"], { stdio: ["ignore", "ignore", "pipe"] });
@@ -29,7 +30,7 @@ test("a link survives signing in, and a revoked token signs out", async (t) => {
       .getByLabel("Token")
       .fill(token)
       .then(() => button(page, "Sign in").click());
-  await see(page, "raftboard token create");
+  await see(page, "raftboard invite");
   await signIn("rbt_wrong");
   await see(page, "The node refused your token");
   await audit(page, "login");
@@ -55,7 +56,7 @@ for (const [look, options, background] of [
 ] as const) {
   test(`every screen passes axe and fits: ${look}`, async (t) => {
     const page = await open(t, "research/now", operator, options);
-    for (const screen of [...CONTENT, "queues", "failures", "workers", "cluster", "connect"]) {
+    for (const screen of [...CONTENT, "queues", "failures", "workers", "cluster", "access", "connect"]) {
       await go(page, `research/${screen}`);
       await audit(page, `${look}-${screen.split("?")[0]}`);
     }
@@ -81,16 +82,8 @@ test("the demo shows a failover, and ends on Ctrl-C", async (t) => {
 test("actions work by keyboard, and carry the generation or version that was shown", async (t) => {
   const board = await researchBoard("actions");
   const page = await open(t, "actions/now");
-  const tabTo = async (name: string) => {
-    await button(page, name).waitFor();
-    for (let i = 0; !(await button(page, name).evaluate((b) => b === document.activeElement)); i++) {
-      assert.ok(i < 100, `Tab does not reach ${name}`);
-      await page.keyboard.press("Tab");
-    }
-    await page.keyboard.press("Enter");
-  };
-  await tabTo("Skip to the content");
-  await tabTo("Release claims/compare-pricing");
+  await tabTo(page, "Skip to the content");
+  await tabTo(page, "Release claims/compare-pricing");
   await see(page.getByRole("dialog"), "analyst-1");
   await board.call("items/release", { key: "claims/compare-pricing" });
   await board.claim("compare-pricing", "successor");
@@ -98,7 +91,7 @@ test("actions work by keyboard, and carry the generation or version that was sho
   await confirm(page, "is at generation 3");
   assert.equal(await board.status("compare-pricing"), "held");
   await page.keyboard.press("Escape");
-  await tabTo("Release claims/compare-pricing");
+  await tabTo(page, "Release claims/compare-pricing");
   await see(page.getByRole("dialog"), "successor");
   await page.keyboard.type("stuck\n");
   await see(page, "Nobody holds an item");
@@ -149,6 +142,7 @@ test("a bulk action covers all pages of the filter, and only the count that was 
 
 steeringTests();
 teamTests();
+accessTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");
@@ -157,7 +151,8 @@ test("a token from Connect has only its role, and a key scope still has screens"
   await admin.getByLabel("Role").selectOption("observer");
   await confirm(admin, /TOKEN=rbt_/);
   const token = /rbt_\w+/.exec(await admin.innerText("main"))?.[0];
-  const [environment, mcp, , curl] = await admin.locator("pre").allInnerTexts();
+  const [invite, login, mcp, , , environment, curl] = await admin.locator("pre").allInnerTexts();
+  assert.match(`${invite}\n${login}`, /^raftboard invite .*--boards research\nraftboard login STRING\nexport RAFTBOARD_BOARD=research$/);
   const terminal = `set -e; raftboard() { "$UI_BINARY" "$@"; }; echo ${operator} >admin.token; export RAFTBOARD_TOKEN_FILE=admin.token`;
   const script = [terminal, environment, mcp, curl, "raftboard token whoami"].join("\n");
   await eventually(() => assert.match(String(execSync(script, { stdio: "pipe" })), /compare-pricing.*carol/s));

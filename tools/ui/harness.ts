@@ -24,7 +24,7 @@ export async function eventually<T>(attempt: () => T | Promise<T>): Promise<T> {
 
 // These ports lie below the kernel's own range, so no connection takes one while its node is down.
 let port = 10_000 + (process.pid % 400) * 20;
-const freeAddress = () =>
+export const freeAddress = () =>
   eventually(async () => {
     const server = createServer().listen(++port, "127.0.0.1");
     await once(server, "listening");

@@ -225,5 +225,8 @@ export function steeringTests() {
       assert.equal(await page.getByRole("button", { name: /message/i }).count(), 0);
     }
     await see(page, "scout");
+    await go(page, "default/access");
+    await see(page, "This cluster has no authentication");
+    await audit(page, "access-dev");
   });
 }

@@ -4,9 +4,7 @@ import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { newBoard, numbered } from "./boards.ts";
 import { createToken, eventually, operator } from "./harness.ts";
-import { audit, button, confirm, follow, go, open, see } from "./user.ts";
-
-const PHONE = { colorScheme: "dark", viewport: { width: 360, height: 860 } } as const;
+import { audit, button, confirm, follow, go, open, PHONE, see } from "./user.ts";
 
 async function teamBoard(name: string) {
   const board = await newBoard(name);

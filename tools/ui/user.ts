@@ -5,9 +5,21 @@ import axe from "axe-core";
 import type { BrowserContextOptions, Locator, Page } from "playwright-core";
 import { openTab, operator, origin, untilHealthy } from "./harness.ts";
 
+export const PHONE = { colorScheme: "dark", viewport: { width: 360, height: 860 } } as const;
+
 export const see = (within: Page | Locator, text: string | RegExp) => within.getByText(text).first().waitFor();
 export const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 export const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
+
+/** Presses a button with the keyboard alone. */
+export async function tabTo(page: Page, name: string) {
+  await button(page, name).waitFor();
+  for (let i = 0; !(await button(page, name).evaluate((b) => b === document.activeElement)); i++) {
+    assert.ok(i < 100, `Tab does not reach ${name}`);
+    await page.keyboard.press("Tab");
+  }
+  await page.keyboard.press("Enter");
+}
 
 /** Every test fails on an exception, a policy violation or a request to another origin. */
 export async function open(t: TestContext, route: string, token = operator, options: BrowserContextOptions = {}) {
@@ -30,7 +42,7 @@ export async function go(page: Page, route: string) {
 export async function confirm(page: Page, outcome: string | RegExp) {
   const unavailable = async () => {
     const [response] = await Promise.all([
-      page.waitForResponse((r) => r.request().method() === "POST" && !r.request().postData()?.includes("dry_run")),
+      page.waitForResponse((r) => r.request().method() !== "GET" && !r.request().postData()?.includes("dry_run")),
       page.click("dialog .primary"),
     ]);
     return response.status() === 503;

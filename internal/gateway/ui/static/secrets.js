@@ -5,6 +5,9 @@ const VERSION = 1;
 const TEXT_OFFSET = 33; // the version and the pin come first
 const SUM_BYTES = 4;
 
+// A secret that has lost its beginning. No name is this long and has letters of both cases.
+const FRAGMENT = /(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]{40,}/g;
+
 /** Removes what mail, chat and editors add. @param {string} pasted */
 const clean = (pasted) => pasted.replace(/[\s\p{Cf}"'`‘’“”]/gu, "");
 
@@ -53,5 +56,5 @@ export async function tokenToSignIn(pasted) {
 export function withoutSecret(text) {
   const found = findString(text);
   const start = found && tokenIn(decode(found.encoded.slice(0, 64))); // these characters reach past the ID, so a cut string has it too
-  return /rbt_([a-z0-9]{8})/.exec(start ?? text)?.[1] ?? found?.prefix ?? text;
+  return /rbt_([a-z0-9]{8})/.exec(start ?? text)?.[1] ?? found?.prefix ?? text.replace(FRAGMENT, "…");
 }

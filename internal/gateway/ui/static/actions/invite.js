@@ -44,7 +44,7 @@ const shownOnce = ({ id, string, endpoints }, { title, command, use, life, more 
   brief: `You closed the dialog before it could show the string. Revoke ${id} under Access, and invite again.`,
   body: html`<p>${use}</p>
     <pre class="secret">${command} ${string}</pre>
-    <div class="toolbar start">${copyButton("Copy the command", `${command} ${string}`, "primary")}${copyButton("Copy only the string", string)}</div>
+    <div class="copies">${copyButton("Copy the command", `${command} ${string}`, "primary")}${copyButton("Copy only the string", string)}</div>
     <p class="notice warn"><b>You see this string only once.</b><span>It is a secret, so send it as you would a password.</span></p>
     ${facts({ ID: id, "Expires after": life, Addresses: visible(endpoints.join(", ")) })}
     ${more}`,
@@ -55,7 +55,7 @@ function boardNotes({ cluster }, boards) {
   const missing = cluster ? boards.filter((name) => !cluster.boards.some((row) => row.board === name)) : [];
   return [
     missing.length > 0 && html`<p class="notice warn">These boards do not exist yet: ${missing.join(", ")}</p>`,
-    boards.length > 0 && !boards.includes("default") && html`<p>Its commands need <code>--board ${boards[0]}</code>.</p>`,
+    boards.length > 0 && !boards.includes("default") && html`<p>Commands then need <code>--board ${boards[0]}</code>.</p>`,
   ];
 }
 

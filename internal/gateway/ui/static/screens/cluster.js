@@ -28,7 +28,8 @@ function newestBackup({ backups }) {
   if (!backups) return "off";
   const { newest, failure, every_ms, keep, directory } = backups;
   const schedule = `Every ${exactDuration(every_ms)}, keeping ${number(keep)} in ${visible(directory)}`;
-  return html`${failure && badge("failed")} <span title=${schedule}>${newest ? `${duration(newest.age_ms)} ago` : "none yet"}</span>`;
+  return html`<span class="below" title=${schedule}>${newest ? `${duration(newest.age_ms)} ago` : "none yet"}</span>
+    ${failure && html`<span class="badge bad">last try failed</span>`}`;
 }
 
 export function ClusterScreen() {
@@ -55,12 +56,16 @@ export function ClusterScreen() {
       "Nodes",
       table(nodes, (node) => node.id, [
         ["Role", (node) => [badge(node.role), node.suffrage === "nonvoter" && badge(node.suffrage)], "status"],
-        ["Node", (node) => html`<b>${node.name}</b> <small>${node.grpc_addr}</small><p>${node.note}</p>`, "name"],
-        ["Version", (node) => node.version],
-        ["Lag in entries", ifReachable((node) => number(Math.max(0, committed - node.applied))), "number"],
-        ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number"],
-        ["Newest backup", ifReachable(newestBackup), "number"],
-        ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number"],
+        [
+          "Node",
+          (node) =>
+            html`<b>${node.name}</b> <small>${node.version}</small><small class="below">${node.grpc_addr}</small><p>${node.note}</p>`,
+          "name",
+        ],
+        ["Lag in entries", ifReachable((node) => number(Math.max(0, committed - node.applied))), "number tight"],
+        ["Free disk", ifReachable((node) => bytes(node.disk_free_bytes)), "number tight"],
+        ["Newest backup", ifReachable(newestBackup), "number tight"],
+        ["Uptime", ifReachable((node) => duration(node.uptime_ms)), "number tight"],
         ["Action", (node) => node.role === "leader" && successors.length > 0 && stepDown(node, successors), "action"],
       ]),
     )}
