@@ -27,6 +27,23 @@ groups:
           summary: Node {{ $labels.instance }} does not answer.
           runbook_url: docs/replace-node.md
 
+      # A Pending pod has no series at all, so the next two rules ask the leader.
+      - alert: RaftboardVoterUnreachable
+        expr: max by (namespace, job) (raftboard_raft_voters{job="raftboard"} - raftboard_raft_voters_reachable{job="raftboard"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader does not reach {{ $value }} of the voters. `raftboard status` names them.
+          runbook_url: docs/monitoring.md#a-voter-is-unreachable
+
+      - alert: RaftboardVoterNotScraped
+        expr: max by (namespace, job) (raftboard_raft_voters_reachable{job="raftboard"}) > count by (namespace, job) (up{job="raftboard"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus has no target for a voter that runs, so no alert covers its disk, certificate or backups.
+          runbook_url: docs/monitoring.md#no-metrics
+
       - alert: RaftboardNodeNotReady
         expr: raftboard_ready{job="raftboard"} == 0
         for: 5m
@@ -84,11 +101,22 @@ groups:
           runbook_url: docs/full-disk.md
 
       - alert: RaftboardCertificateExpiring
-        expr: raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard"} - time() < 14 * 86400
+        expr: raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard"} - time() < 14 * 86400 unless raftboard_tls_cert_ttl_seconds{job="raftboard"}
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The certificate of node {{ $labels.instance }} has less than 14 days left.
+          runbook_url: docs/rotate-certificates.md
+
+      # A node that manages its own certificate renews it when half of its life is left, however short that life is.
+      - alert: RaftboardCertificateNotRenewed
+        expr: >-
+          raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard"} - timestamp(raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard"})
+          < 0.4 * raftboard_tls_cert_ttl_seconds{job="raftboard"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} has not renewed its certificate. `raftboard status` gives the reason.
           runbook_url: docs/rotate-certificates.md
 
       - alert: RaftboardAuthorityExpiring
@@ -98,6 +126,28 @@ groups:
         annotations:
           summary: The certificate authority of node {{ $labels.instance }} has less than 30 days left.
           runbook_url: docs/rotate-certificates.md
+
+      # Only nodes with a schedule have these series. A new node reports 0 until its first backup, which it takes at once.
+      - alert: RaftboardNoFreshBackup
+        expr: >-
+          time() - max by (namespace, job) (raftboard_backup_newest_timestamp_seconds{job="raftboard"})
+          > 2 * min by (namespace, job) (raftboard_backup_interval_seconds{job="raftboard"})
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: No node has taken a backup for two intervals. `raftboard status` gives the reason.
+          runbook_url: docs/backup.md#when-a-backup-fails
+
+      # A node tries again at least every 5 minutes. One whose volume hangs counts no failures, so its age counts too.
+      - alert: RaftboardBackupsFailing
+        expr: >-
+          increase(raftboard_backup_failures_total{job="raftboard"}[15m]) > 0
+          or time() - raftboard_backup_newest_timestamp_seconds{job="raftboard"} > 2 * raftboard_backup_interval_seconds{job="raftboard"}
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The backups of node {{ $labels.instance }} keep failing. `raftboard status` gives the reason.
+          runbook_url: docs/backup.md#when-a-backup-fails
 
       - alert: RaftboardMixedVersions
         expr: count by (namespace, job) (count by (namespace, job, version) (raftboard_build_info{job="raftboard"})) > 1

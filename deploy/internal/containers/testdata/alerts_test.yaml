@@ -262,3 +262,107 @@ tests:
             exp_annotations:
               summary: The clocks of two nodes differ by more than 2 s. `raftboard status` names them.
               runbook_url: docs/operate.md#clocks
+
+  # The fifth pod becomes Pending, so its series end and no scrape fails.
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_raft_voters{job="raftboard",instance="n1"}', values: 5x80}
+      - {series: 'raftboard_raft_voters_reachable{job="raftboard",instance="n1"}', values: 5x19 4x2 stale}
+      - {series: 'raftboard_raft_voters{job="raftboard",instance="n2"}', values: 5x80}
+      - {series: 'raftboard_raft_voters_reachable{job="raftboard",instance="n2"}', values: _x23 4x57} # it takes the leadership over
+      - {series: 'up{job="raftboard",instance="n1"}', values: 1x80}
+      - {series: 'up{job="raftboard",instance="n2"}', values: 1x80}
+      - {series: 'up{job="raftboard",instance="n3"}', values: 1x80}
+      - {series: 'up{job="raftboard",instance="n4"}', values: 1x80}
+      - {series: 'up{job="raftboard",instance="n5"}', values: 1x19 stale}
+    alert_rule_test:
+      - {alertname: RaftboardNodeDown, eval_time: 60m}
+      - {alertname: RaftboardQuorumAtRisk, eval_time: 60m}
+      - {alertname: RaftboardVoterNotScraped, eval_time: 60m}
+      - {alertname: RaftboardVoterUnreachable, eval_time: 24m}
+      - alertname: RaftboardVoterUnreachable
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: The leader does not reach 1 of the voters. `raftboard status` names them.
+              runbook_url: docs/monitoring.md#a-voter-is-unreachable
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_raft_voters_reachable{job="raftboard",instance="n1"}', values: 3x80}
+      - {series: 'up{job="raftboard",instance="n1"}', values: 1x80}
+      - {series: 'up{job="raftboard",instance="n2"}', values: 1x80}
+      - {series: 'up{job="raftboard",instance="n3"}', values: 1x19 stale}
+    alert_rule_test:
+      - {alertname: RaftboardVoterNotScraped, eval_time: 29m}
+      - alertname: RaftboardVoterNotScraped
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: Prometheus has no target for a voter that runs, so no alert covers its disk, certificate or backups.
+              runbook_url: docs/monitoring.md#no-metrics
+
+  # The clock of these cases starts at 0, so a time far below 0 stands for "no backup yet".
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_backup_newest_timestamp_seconds{job="raftboard",namespace="stale",instance="n1"}', values: -42030x80}
+      - {series: 'raftboard_backup_interval_seconds{job="raftboard",namespace="stale",instance="n1"}', values: 21600x80}
+      - {series: 'raftboard_backup_newest_timestamp_seconds{job="raftboard",namespace="one-fresh",instance="n1"}', values: -1e9x80}
+      - {series: 'raftboard_backup_interval_seconds{job="raftboard",namespace="one-fresh",instance="n1"}', values: 21600x80}
+      - {series: 'raftboard_backup_newest_timestamp_seconds{job="raftboard",namespace="one-fresh",instance="n2"}', values: 1x80}
+      - {series: 'raftboard_backup_interval_seconds{job="raftboard",namespace="one-fresh",instance="n2"}', values: 21600x80}
+      - {series: 'raftboard_backup_newest_timestamp_seconds{job="raftboard",namespace="new",instance="n1"}', values: _x35 -1e9x15 3000x30}
+      - {series: 'raftboard_backup_interval_seconds{job="raftboard",namespace="new",instance="n1"}', values: _x35 21600x45}
+      - {series: 'up{job="raftboard",namespace="off",instance="n1"}', values: 1x80}
+    alert_rule_test:
+      - {alertname: RaftboardNoFreshBackup, eval_time: 49m}
+      - alertname: RaftboardNoFreshBackup
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard, namespace: stale}
+            exp_annotations:
+              summary: No node has taken a backup for two intervals. `raftboard status` gives the reason.
+              runbook_url: docs/backup.md#when-a-backup-fails
+
+  # n1 fails every 5 minutes, n2 hangs, n3 fails once, and n4 is new.
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_backup_failures_total{job="raftboard",instance="n1"}', values: 0x19 1x4 2x4 3x4 4x4 5x4 6x4 7x4}
+      - {series: 'raftboard_backup_newest_timestamp_seconds{job="raftboard",instance="n2"}', values: -42030x80}
+      - {series: 'raftboard_backup_interval_seconds{job="raftboard",instance="n2"}', values: 21600x80}
+      - {series: 'raftboard_backup_failures_total{job="raftboard",instance="n3"}', values: 0x19 1x60}
+      - {series: 'raftboard_backup_newest_timestamp_seconds{job="raftboard",instance="n4"}', values: _x35 -1e9x15 3000x30}
+      - {series: 'raftboard_backup_interval_seconds{job="raftboard",instance="n4"}', values: _x35 21600x45}
+    alert_rule_test:
+      - {alertname: RaftboardBackupsFailing, eval_time: 49m}
+      - alertname: RaftboardBackupsFailing
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: The backups of node n1 keep failing. `raftboard status` gives the reason.
+              runbook_url: docs/backup.md#when-a-backup-fails
+          - exp_labels: {severity: warning, job: raftboard, instance: n2}
+            exp_annotations:
+              summary: The backups of node n2 keep failing. `raftboard status` gives the reason.
+              runbook_url: docs/backup.md#when-a-backup-fails
+
+  # n1 misses the renewal of its 90 days. n2 renews its 20 minutes on time.
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard",instance="n1"}', values: 3111570x80}
+      - {series: 'raftboard_tls_cert_ttl_seconds{job="raftboard",instance="n1"}', values: 7776000x80}
+      - {series: 'raftboard_tls_cert_expiry_timestamp_seconds{job="raftboard",instance="n2"}', values: 1200x9 1800x9 2400x9}
+      - {series: 'raftboard_tls_cert_ttl_seconds{job="raftboard",instance="n2"}', values: 1200x29}
+    alert_rule_test:
+      - {alertname: RaftboardCertificateNotRenewed, eval_time: 24m}
+      - {alertname: RaftboardCertificateExpiring, eval_time: 25m}
+      - alertname: RaftboardCertificateNotRenewed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard, instance: n1}
+            exp_annotations:
+              summary: Node n1 has not renewed its certificate. `raftboard status` gives the reason.
+              runbook_url: docs/rotate-certificates.md
