@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftboard/internal/platform"
+	"raftboard/internal/profile"
 )
 
 // Process is one child. It is to end when its standard input closes, so that it never outlives the
@@ -53,7 +54,7 @@ func Spawn(binary, dir, name string, args ...string) (*Process, error) {
 
 // ownEnv is the environment without what would configure a command, be it a variable or the user's profile.
 func ownEnv() []string {
-	out := []string{"RAFTBOARD_PROFILE=none"}
+	out := []string{profile.Variable + "=" + profile.None}
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "RAFTBOARD_") && !strings.HasPrefix(v, "NOTIFY_SOCKET=") {
 			out = append(out, v)

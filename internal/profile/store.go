@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"raftboard/internal/platform"
@@ -109,7 +110,7 @@ func (s Store) Names() (names []string, err error) {
 		return nil, nil
 	}
 	entries, err := os.ReadDir(s.profilesDir())
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) { // some services have /dev/null for a home
 		return nil, nil
 	}
 	for _, e := range entries {

@@ -160,8 +160,9 @@ func (a *app) signIn(ctx context.Context) error {
 // A mistyped name costs as much.
 const directoryWithin = 3 * time.Second
 
-// awaitNode gives a node that has only just started the time to listen. Signing in reports one that does not.
+// awaitNode gives a node that has only just started the time to listen, and to be elected. Signing in reports one that does not.
 func (a *app) awaitNode(ctx context.Context, dir string) {
+	a.g.AwaitFirstLeader()
 	ctx, cancel := context.WithTimeout(ctx, a.g.Timeout)
 	defer cancel()
 	for began := time.Now(); ; {

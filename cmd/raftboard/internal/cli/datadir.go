@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -41,6 +42,9 @@ func (g *Globals) SignInAsLocalNode(dir string) error {
 	g.DataDir, g.typed["endpoints"] = dir, g.flags.Changed("endpoints")
 	return g.signInAsNode()
 }
+
+// AwaitFirstLeader lets a command wait for a leader as long as for an answer, unless --leader-wait says otherwise.
+func (g *Globals) AwaitFirstLeader() { g.leaderWait = cmp.Or(g.leaderWait, g.Timeout) }
 
 // signInAsNode takes the node's certificate. As a flag, --data-dir wins over every variable.
 func (g *Globals) signInAsNode() error {

@@ -51,7 +51,7 @@ func (rep Reporter) Report(ctx context.Context, err error) error {
 	if advice != "" && !rep.Console.g.Quiet {
 		_, _ = fmt.Fprintln(w, "hint: "+invite.Redact(advice))
 	}
-	if note := rep.Console.g.signInNote(err); note != "" {
+	if note := rep.Console.g.signInNote(verbOf(rep.Console.Command), err); note != "" {
 		rep.Console.Warn("note: %s", note)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && StatusLine(e.Result) != "" {

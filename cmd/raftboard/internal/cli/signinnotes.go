@@ -13,7 +13,7 @@ import (
 
 // signInNote says where the addresses and the credential came from, after a failure that may be theirs. The hints
 // of nodes and of the client know nothing of profiles.
-func (g *Globals) signInNote(err error) string {
+func (g *Globals) signInNote(verb string, err error) string {
 	var r *boardpb.Result
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		r = e.Result
@@ -28,6 +28,10 @@ func (g *Globals) signInNote(err error) string {
 	case unknown && g.login.token:
 		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login",
 			p.Name, p.Principal)
+	case g.login.token && strings.Contains(r.GetMessage(), "unknown authority"):
+		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login with a new string", p.Name)
+	case p != nil && r != nil && !unknown && r.Field != client.FieldTLS && verb == "status":
+		return fmt.Sprintf("this command used the profile %s; on a node's machine, raftboard status --data-dir DIR needs none, and no leader", p.Name)
 	case p != nil && !unknown:
 		return fmt.Sprintf("this command used the profile %s; raftboard profile show prints it, and --profile none goes without it", p.Name)
 	case !g.HasCredential() && (unknown || strings.Contains(r.GetMessage(), certs.ErrNeedsTLS.Error())):
