@@ -14,18 +14,20 @@ const (
 	helmUpgrade    = "helm upgrade raftboard deploy/helm/raftboard --reuse-values "
 )
 
-// installChart starts a control plane, and follows the page up to the first token.
+// installChart starts a control plane, and follows the page up to the first login.
 func installChart(t *testing.T) *kubelet {
 	k := &kubelet{site: newSite(t), hosts: map[string]*machines.Machine{}, ready: map[string]bool{}, stopping: map[string]bool{}}
 	// Shorter waits save minutes, and leave the nodes less time to learn each other's new addresses.
-	// The client names the pods, because nothing here takes a dead address out of the Service.
 	k.run(`control-plane
 		sed -i -e 's/^env: {}/env: {RAFTBOARD_DRAIN_DELAY: 100ms}/' \
 			-e 's/^overrides: {}/overrides: {statefulSet: {merge: {spec: {minReadySeconds: 0}}}}/' deploy/helm/raftboard/values.yaml
-		export RAFTBOARD_ENDPOINTS=$(echo raftboard-{0,1,2}.raftboard-peers.agents.svc.cluster.local:8970 | tr ' ' ,) RAFTBOARD_TIMEOUT=1m`)
+		export RAFTBOARD_TIMEOUT=1m`)
 	k.reconcile = k.syncPods
 	wantText(t, k.follow(kubernetesPage, "Install"), "Succeeded")
-	k.follow(kubernetesPage, "The first token and the dashboard")
+	wantText(t, k.follow(kubernetesPage, "The first login and the dashboard"), "logged in as alice", "/3 voters")
+	// From now on the client names the pods, because nothing here takes a dead address out of the Service.
+	k.run(`kubectl get configmap raftboard-ca -o 'jsonpath={.data.ca\.crt}' >ca.crt; cp ~/.config/raftboard/profiles/*/token alice.token
+		export RAFTBOARD_ENDPOINTS=$(echo raftboard-{0,1,2}.raftboard-peers.agents.svc.cluster.local:8970 | tr ' ' ,)`)
 	return k
 }
 
