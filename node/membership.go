@@ -105,6 +105,9 @@ func (n *Node) UpdateNode(ctx context.Context, node *boardpb.Node) error {
 	return n.putNode(ctx, node)
 }
 
+// FieldNameHeld marks the refusal of a node whose name another member has.
+const FieldNameHeld = "node_name"
+
 // admits refuses removed ids, names that another node holds, and binaries that are too old.
 func (n *Node) admits(node *boardpb.Node) error {
 	cluster := n.fsm.View().Cluster()
@@ -123,9 +126,9 @@ func (n *Node) admits(node *boardpb.Node) error {
 			return refuse(boardpb.Code_CODE_FORBIDDEN, hint.New("run `{node-add $name}` if the name is to be used again", node.Name),
 				"the name %s belonged to a node that was removed", node.Name)
 		case rec.Id != node.Id && rec.Name == node.Name:
-			return refuse(boardpb.Code_CODE_EXISTS,
-				hint.New("run `{node-remove $id}` if that node is gone, or choose another --node-name", rec.Id),
-				"the name %s is held by node %s", node.Name, rec.Id)
+			return &Refused{Result: hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_EXISTS, Field: FieldNameHeld,
+				Message: fmt.Sprintf("the name %s is held by node %s", node.Name, rec.Id)},
+				hint.New("run `{node-remove $id}` if that node is gone, or choose another --node-name", rec.Id))}
 		}
 	}
 	return nil

@@ -40,7 +40,7 @@ func (b Backups) validate() error {
 }
 
 // prepareBackups returns nil if the node takes no backups. The data directory must be open.
-func (c *Config) prepareBackups() (*backups.Schedule, error) {
+func (c *Config) prepareBackups(member bool) (*backups.Schedule, error) {
 	if c.Backups.Every == 0 {
 		return nil, nil
 	}
@@ -51,7 +51,9 @@ func (c *Config) prepareBackups() (*backups.Schedule, error) {
 	if err == nil && c.Backups.Dir == "" { // the node's own user must be able to start after root has run it
 		err = platform.GiveToDirectoryOwner(c.DataDir, node.BackupsDir)
 	}
-	if err != nil {
+	if err != nil && member { // one lost mount must not keep a whole cluster down
+		c.Logger.Error("backups cannot be written; the node starts, and tries again when one is due", "error", err)
+	} else if err != nil {
 		return nil, &ConfigError{Setting: "backup-dir", Problem: "backups cannot be written: " + err.Error(),
 			Hint: "give a directory that the node's user may write, and under systemd list it in ReadWritePaths; --backup-every 0 turns backups off"}
 	}

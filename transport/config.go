@@ -154,7 +154,7 @@ func (c *Config) Validate() error {
 		return wrong("roles", "with --auth token, roles come from credentials", "leave --roles out, or say --auth off")
 	case c.Auth == AuthToken && c.TLS == (certs.Paths{}) && !c.ManagesCertificates():
 		return wrong("auth", "tokens are checked, and without TLS everybody on the way could read and use them",
-			"found a cluster with --init, join one with --join STRING (raftboard invite --node prints it), "+
+			"join a cluster with --join STRING (raftboard invite --node prints it), found a new one with --init, "+
 				"give --tls-cert, --tls-key and --tls-ca (raftboard cert makes them), or say --auth off to let every caller state its name, on loopback only")
 	case c.Name == "":
 		return wrong("node-name", "the node has no name", "give it one; it stays with the data directory")

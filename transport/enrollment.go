@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"os"
 	"slices"
 	"time"
 
@@ -39,12 +41,12 @@ type Enrollment struct {
 
 // ManagesCertificates tells whether the node issues its own certificates, because it is told to or did so before.
 func (c *Config) ManagesCertificates() bool {
-	return c.Enrollment.Init || c.Enrollment.JoinString != "" || c.TLS == (certs.Paths{}) && c.Auth == AuthToken && HoldsAuthority(c.DataDir)
+	return c.Enrollment.Init || c.Enrollment.JoinString != "" || c.TLS == (certs.Paths{}) && c.Auth == AuthToken && Enrolled(c.DataDir)
 }
 
-// HoldsAuthority tells whether a data directory has the key of its cluster's certificate authority.
-func HoldsAuthority(dataDir string) bool {
-	return dataDir != "" && enroll.Store(dataDir).HasAuthority()
+// Enrolled tells whether a data directory is that of a node which manages its own certificates.
+func Enrolled(dataDir string) bool {
+	return dataDir != "" && enroll.Store(dataDir).Enrolled()
 }
 
 func (c *Config) validateEnrollment() error {
@@ -75,6 +77,11 @@ func (c *Config) validateEnrollment() error {
 			return &ConfigError{"cert-host", fmt.Sprintf("%q is no host name or IP address", host), "leave out scheme and port: --cert-host board.example.com"}
 		}
 	}
+	for _, addr := range []string{c.AdvertiseGRPC, c.AdvertiseRaft} {
+		if host, _, _ := net.SplitHostPort(addr); dialable(addr) && c.ManagesCertificates() && enroll.CertificateHost(host) == "" {
+			return &ConfigError{"advertise", fmt.Sprintf("no certificate can hold the name %q", invite.Redact(host)), advertiseHint}
+		}
+	}
 	if e.JoinString != "" {
 		if _, err := invite.Parse(e.JoinString, invite.Join); err != nil {
 			return &ConfigError{Setting: "join", Problem: err.Error()}
@@ -88,36 +95,38 @@ func (s *Server) enroll(ctx context.Context) error {
 	cfg, store := &s.cfg, enroll.Store(s.cfg.DataDir)
 	member := s.dir.Identity().ClusterID != ""
 	record, err := store.Record()
-	if err != nil {
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return &node.DirError{Dir: cfg.DataDir, What: err.Error(), Cause: err,
+			Hint: fmt.Sprintf("run this as the node's user; if this is that user, run as root: chown -R %d %q", os.Geteuid(), store.Dir())}
+	case err != nil:
 		return &node.DirError{Dir: cfg.DataDir, What: err.Error(), Cause: err, Hint: "delete that file; a member does not need it"}
-	}
-	if member && !store.HasAuthority() {
+	case member && !store.Enrolled():
 		return &node.DirError{Dir: cfg.DataDir, What: "it belongs to a cluster, but does not hold that cluster's certificate authority",
-			Hint: "start it with the flags that it had before, or give --init or --join an empty --data-dir"}
+			Hint: "start it with the flags that it had before; if it has lost its directory tls, copy tls/ca.crt and tls/ca.key from another node"}
 	}
 	var in invite.Invitation
 	if cfg.Enrollment.JoinString != "" {
 		in, _ = invite.Parse(cfg.Enrollment.JoinString, invite.Join) // Validate has read it
 	}
-	lastAddress := record.Address
-	record.Address = s.advertiseOwnAddress(ctx, lastAddress, slices.Concat(in.Endpoints, record.Members))
 
 	switch id, _, _ := SplitToken(in.Token); {
 	case id != "" && !member && (id != record.Credential || !store.HasAuthority()):
-		record, err = s.askToJoin(ctx, in, enroll.Record{Credential: id, Address: record.Address})
+		record, err = s.askToJoin(ctx, in, id)
 	case id != "" && id != record.Credential:
 		err = s.checkSameCluster(in)
-	case !store.HasAuthority():
-		record = enroll.Record{Founder: true, Address: record.Address}
+	case member || store.HasAuthority():
+	case cfg.Enrollment.Init:
+		record = enroll.Record{Founder: true}
 		err = store.Found(record)
+	default:
+		err = &node.DirError{Dir: cfg.DataDir, What: "its first start was cut short", Hint: "start it with --init or the join string again"}
 	}
 	if err != nil {
 		return err
 	}
-	if record.Address != lastAddress {
-		if err := store.SaveRecord(record); err != nil { // a full disk must not keep the node from starting
-			cfg.Logger.Warn("cannot remember the advertised address for the next start", "error", err)
-		}
+	if cfg.needsOwnAddress() {
+		s.advertiseOwnAddress(ctx, record)
 	}
 	if cfg.Join = slices.Concat(cfg.Join, in.Endpoints); !member && record.Founder {
 		cfg.BootstrapExpect = 1
@@ -127,30 +136,43 @@ func (s *Server) enroll(ctx context.Context) error {
 	return s.issueCertificate()
 }
 
-// advertiseOwnAddress gives the ports that listen on all interfaces an address to advertise. It returns the one that it chose, or "".
-func (s *Server) advertiseOwnAddress(ctx context.Context, last string, members []string) (chosen string) {
-	cfg := &s.cfg
-	for _, port := range []struct {
-		listen string
-		told   *string
-	}{{cfg.GRPCAddr, &cfg.AdvertiseGRPC}, {cfg.RaftAddr, &cfg.AdvertiseRaft}} {
-		if *port.told != "" || !wire.Wildcard(port.listen) {
-			continue
-		}
-		if chosen == "" {
-			chosen = enroll.ChooseAddress(ctx, last, members)
-			cfg.Logger.Info("other nodes and clients will reach this node at "+chosen, "hint", "--advertise HOST names another address")
-		}
-		*port.told = net.JoinHostPort(chosen, "0") // the port that it listens on
-	}
-	return chosen
+// needsOwnAddress tells whether a port listens on all interfaces, and nobody has said what to advertise for it.
+func (c *Config) needsOwnAddress() bool {
+	return c.AdvertiseGRPC == "" && wire.Wildcard(c.GRPCAddr) || c.AdvertiseRaft == "" && wire.Wildcard(c.RaftAddr)
 }
 
-func (s *Server) askToJoin(ctx context.Context, in invite.Invitation, record enroll.Record) (enroll.Record, error) {
+// orOwnAddress returns what to advertise for a port. Port 0 stands for the one that it listens on.
+func orOwnAddress(told, listen, own string) string {
+	if told == "" && wire.Wildcard(listen) {
+		return net.JoinHostPort(own, "0")
+	}
+	return told
+}
+
+func (s *Server) advertiseOwnAddress(ctx context.Context, record enroll.Record) {
 	cfg := &s.cfg
-	self := &wirepb.AdmitRequest{NodeName: s.dir.Identity().NodeName,
-		GrpcAddr: new(wire.Wire).Advertised(cfg.AdvertiseGRPC, cfg.GRPCAddr, s.grpcListener)}
-	answer, err := enroll.AskToJoin(ctx, in, self, cfg.Network.Dial, cfg.Logger.Named("join"))
+	own := enroll.ChooseAddress(ctx, record.Address, record.Members)
+	cfg.Logger.Info("other nodes and clients will reach this node at "+own, "hint", "--advertise HOST names another address")
+	cfg.AdvertiseGRPC, cfg.AdvertiseRaft = orOwnAddress(cfg.AdvertiseGRPC, cfg.GRPCAddr, own), orOwnAddress(cfg.AdvertiseRaft, cfg.RaftAddr, own)
+	if own == record.Address {
+		return
+	}
+	record.Address = own
+	if err := enroll.Store(cfg.DataDir).SaveRecord(record); err != nil { // a full disk must not keep the node from starting
+		cfg.Logger.Warn("cannot remember the advertised address for the next start", "error", err)
+	}
+}
+
+func (s *Server) askToJoin(ctx context.Context, in invite.Invitation, credential string) (enroll.Record, error) {
+	cfg, record := &s.cfg, enroll.Record{Credential: credential}
+	describe := func(via string) *wirepb.AdmitRequest {
+		if cfg.needsOwnAddress() {
+			record.Address = enroll.ChooseAddress(ctx, "", []string{via})
+		}
+		told := orOwnAddress(cfg.AdvertiseGRPC, cfg.GRPCAddr, record.Address)
+		return &wirepb.AdmitRequest{NodeName: s.dir.Identity().NodeName, GrpcAddr: s.wire.Advertised(told, cfg.GRPCAddr, s.grpcListener)}
+	}
+	answer, err := enroll.AskToJoin(ctx, in, describe, cfg.Network.Dial, cfg.Logger.Named("join"))
 	if refused, is := errors.AsType[*enroll.RefusedError](err); is {
 		return record, &ConfigError{Setting: "join", Problem: refused.Why, Hint: refused.Hint}
 	} else if err != nil {
@@ -196,8 +218,9 @@ func (s *Server) issueCertificate() error {
 	cfg.TLS = store.Paths()
 	files, err := certs.OpenNode(cfg.TLS)
 	if err != nil {
-		return &node.DirError{Dir: cfg.DataDir, What: "this node has no usable certificate: " + cmp.Or(failed, err).Error(), Cause: err,
-			Hint: "check the clock and the free space; if tls/ca.crt or tls/ca.key is damaged, copy both from another node"}
+		// This is no usage error, so a service manager tries again: the clock may be set in a moment.
+		return fmt.Errorf("this node has no usable certificate: %w; check the clock and the free space, "+
+			"and if tls/ca.crt or tls/ca.key is damaged, copy both from another node", cmp.Or(failed, err))
 	}
 	s.wire = wire.NewRenewing(cfg.Network.Dial, files, s.renewer.Warning, cfg.Logger)
 	return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -292,7 +293,7 @@ func TestAJoinIsRefusedWithItsCause(t *testing.T) {
 			{forge(func(in *invite.Invitation) { in.Endpoints = []string{e.Addr(2)} }), transport.ErrClusterUnreachable.Error()},
 		} {
 			refusedWith(t, e.join(1, c.text), c.want)
-			if transport.HoldsAuthority(e.Members[1].Dir) {
+			if transport.Enrolled(e.Members[1].Dir) {
 				t.Fatalf("a node got the authority's key in spite of %q", c.want)
 			}
 		}
@@ -503,5 +504,70 @@ func TestABackupForAnOlderClientLeavesJoinStringsOut(t *testing.T) {
 		if all := e.Running(0).Node().View().Cluster().Credentials; len(all) != 2 || all[0] == nil || all[1] == nil {
 			t.Errorf("the conversion changed the cluster's own credentials to %v", all)
 		}
+	})
+}
+
+func TestACertificateIsValidWhereTheClockIsWeeksBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := foundEnrolled(t, 1, nil)
+		own, _ := certs.Parse(e.read(0, "node.crt"))
+		trusted := x509.NewCertPool()
+		trusted.AppendCertsFromPEM(e.read(0, "ca.crt"))
+		if _, err := own[0].Verify(x509.VerifyOptions{Roots: trusted, CurrentTime: time.Now().AddDate(0, 0, -29)}); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAMemberStartsWithoutTheAuthoritysKeyOrItsBackupDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := foundEnrolled(t, 1, nil)
+		e.Kill(0)
+		if err := os.Remove(e.file(0, "ca.key")); err != nil {
+			t.Fatal(err)
+		}
+		e.change = func(c *transport.Config) {
+			c.Backups = transport.Backups{Every: time.Hour, Keep: 1, Dir: filepath.Join(e.file(0, "ca.crt"), "backups")}
+		}
+		for _, init := range []bool{true, false} {
+			e.with[0] = transport.Enrollment{Init: init}
+			e.Restart(0)
+			e.awaitVoters(0, 1)
+			time.Sleep(10 * time.Second)
+			if warnings := e.warnings(0); !strings.Contains(warnings, "cannot renew") || !strings.Contains(warnings, "--backup-dir") {
+				t.Errorf("status warns only: %s", warnings)
+			}
+			e.Kill(0)
+		}
+	})
+}
+
+func TestANodeThatWasReplacedSaysSoWhenItReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := foundEnrolled(t, 3, nil)
+		text, third := e.with[2].JoinString, e.Members[2]
+		dir, disk := third.Dir, third.Disk
+		e.Kill(2)
+		e.Wipe(2) // as when its volume is not mounted
+		e.mustJoin(2, text)
+		e.awaitVoters(2, 3)
+		e.Kill(2)
+		third.Dir, third.Disk = dir, disk
+		e.Restart(2)
+		refusedWith(t, e.Died(2), "another node has replaced this one")
+	})
+}
+
+func TestOfTwoNodesThatJoinUnderOneNameOneIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := foundEnrolled(t, 1, nil)
+		text := e.joinString(0, 0).Text
+		e.Members[2].Name = e.Members[1].Name
+		e.mustJoin(2, text)
+		e.Kill(2) // it has the key, and has not asked to be a member yet
+		e.mustJoin(1, text)
+		e.awaitVoters(1, 2)
+		e.Restart(2)
+		refusedWith(t, e.Died(2), "the name n2 is held")
 	})
 }

@@ -100,7 +100,7 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err := s.assembleAPI(); err != nil {
 		return nil, err
 	}
-	if s.monitor.Backups, err = s.cfg.prepareBackups(); err != nil {
+	if s.monitor.Backups, err = s.cfg.prepareBackups(s.enlist.ClusterID() != ""); err != nil {
 		return nil, err
 	}
 	s.serving.Go(func() { s.grpcServer.Serve(s.grpcListener) }) // who starts at the same time gets an answer

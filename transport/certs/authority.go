@@ -38,9 +38,12 @@ type Authority struct {
 }
 
 // NewAuthority makes an authority. Two may have the same name.
-func NewAuthority(name string) (*Authority, error) {
+func NewAuthority(name string) (*Authority, error) { return NewBackdatedAuthority(name, 0) }
+
+// NewBackdatedAuthority makes an authority that is also valid where a clock is that much behind this one.
+func NewBackdatedAuthority(name string, backdate time.Duration) (*Authority, error) {
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(authorityLife),
+		Subject: pkix.Name{CommonName: name}, NotBefore: validFrom(backdate), NotAfter: time.Now().Add(authorityLife),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	pair, err := sign(template, nil, nil)
@@ -49,6 +52,8 @@ func NewAuthority(name string) (*Authority, error) {
 	}
 	return openAuthority(pair)
 }
+
+func validFrom(backdate time.Duration) time.Time { return time.Now().Add(-max(backdate, clockSkew)) }
 
 // OpenAuthority reads an authority that Write has written.
 func OpenAuthority(dir string) (*Authority, error) {
@@ -111,6 +116,8 @@ type Request struct {
 	Nodes bool          // good for nodes; else for clients only
 	TTL   time.Duration // at most as long as the authority lives
 	Key   []byte        // PEM of the key to keep; nil makes a new one
+
+	Backdate time.Duration // how far another clock may be behind this one; at least five minutes
 }
 
 // ErrNameOfAuthority is why Issue refuses the authority's own name.
@@ -129,7 +136,7 @@ func (a *Authority) Issue(r Request) (Pair, error) {
 		return Pair{}, fmt.Errorf("a certificate cannot be named %q: %w", r.Name, ErrNameOfAuthority)
 	}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: r.Name}, NotAfter: time.Now().Add(r.TTL),
+		Subject: pkix.Name{CommonName: r.Name}, NotBefore: validFrom(r.Backdate), NotAfter: time.Now().Add(r.TTL),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	if r.Nodes {
@@ -164,7 +171,6 @@ func sign(template *x509.Certificate, by *Authority, kept []byte) (p Pair, err e
 	if template.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
 		return p, err
 	}
-	template.NotBefore = time.Now().Add(-clockSkew)
 	parent, signer := template, key
 	if by != nil {
 		parent, signer = by.cert, by.key

@@ -34,18 +34,23 @@ type RefusedError struct{ Why, Hint string }
 
 func (e *RefusedError) Error() string { return e.Why }
 
-// AskToJoin shows a join string to the cluster that it pins. The error is a *RefusedError, or wraps invite.ErrUnreachable.
-func AskToJoin(ctx context.Context, in invite.Invitation, self *wirepb.AdmitRequest, dial invite.Dialer, logger hclog.Logger) (*wirepb.AdmitResponse, error) {
-	// A string that is to replace a node may name that node's address, where this one listens now.
-	all := slices.DeleteFunc(slices.Clone(in.Endpoints), func(addr string) bool { return addr == self.GrpcAddr })
-	if len(all) == 0 {
-		return nil, &RefusedError{"the join string names no node but this one, " + self.GrpcAddr,
+// notAdmittedError says why the nodes that answered could admit nobody. It counts as invite.ErrUnreachable.
+type notAdmittedError struct{ error }
+
+func (notAdmittedError) Is(target error) bool { return target == invite.ErrUnreachable }
+
+// AskToJoin shows a join string to the cluster that it pins. It calls describe with the endpoint that has answered, because
+// only the route to that one tells this machine's address. The error is a *RefusedError, or is invite.ErrUnreachable.
+func AskToJoin(ctx context.Context, in invite.Invitation, describe func(via string) *wirepb.AdmitRequest, dial invite.Dialer,
+	logger hclog.Logger) (*wirepb.AdmitResponse, error) {
+	all := in.Endpoints
+	if own := describe(all[0]).GrpcAddr; len(all) == 1 && all[0] == own {
+		return nil, &RefusedError{"the join string names no node but this one, " + own,
 			"get a string from a node that runs, or give this node its own --advertise; the first node of a new cluster takes --init"}
 	}
 	progress := rate.Sometimes{First: 1, Interval: 10 * time.Second}
-	in.Endpoints = all
 	for began := time.Now(); ; {
-		answer, asked, err := askOnce(ctx, in, self, dial)
+		answer, asked, err := askOnce(ctx, in, describe, dial)
 		switch {
 		case err == nil || errors.As(err, new(*RefusedError)):
 			return answer, err
@@ -54,7 +59,7 @@ func AskToJoin(ctx context.Context, in invite.Invitation, self *wirepb.AdmitRequ
 		case time.Since(began) >= Patience && errors.Is(err, invite.ErrUnreachable):
 			return nil, err
 		case time.Since(began) >= Patience:
-			return nil, fmt.Errorf("%w: %w", invite.ErrUnreachable, err)
+			return nil, notAdmittedError{err}
 		}
 		progress.Do(func() { logger.Info("waiting for the cluster of the join string", "why", err.Error()) })
 		// The node that answers first may be cut off from the others, so it sits out the next round.
@@ -67,10 +72,11 @@ func AskToJoin(ctx context.Context, in invite.Invitation, self *wirepb.AdmitRequ
 	}
 }
 
-func askOnce(ctx context.Context, in invite.Invitation, self *wirepb.AdmitRequest, dial invite.Dialer) (answer *wirepb.AdmitResponse, asked string, err error) {
+func askOnce(ctx context.Context, in invite.Invitation, describe func(string) *wirepb.AdmitRequest,
+	dial invite.Dialer) (answer *wirepb.AdmitResponse, asked string, err error) {
 	asked, bundle, err := in.FindNode(ctx, dial)
 	if errors.Is(err, invite.ErrOtherCluster) {
-		return nil, "", &RefusedError{err.Error(), "get a new string with `raftboard invite --node` from the cluster that you mean"}
+		return nil, "", &RefusedError{err.Error(), "mend that, or get a new string with `raftboard invite --node` from the cluster that you mean"}
 	} else if err != nil {
 		return nil, "", err
 	}
@@ -79,7 +85,7 @@ func askOnce(ctx context.Context, in invite.Invitation, self *wirepb.AdmitReques
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, auth.TokenHeader, "Bearer "+in.Token), admitWithin)
 	defer cancel()
 	err = invite.Call(asked, dial, &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: trusted}, func(cluster wirepb.EnrollmentClient) error {
-		answer, err = cluster.Admit(ctx, self)
+		answer, err = cluster.Admit(ctx, describe(asked))
 		return err
 	})
 	switch r := refusal.ResultFromError(err); {

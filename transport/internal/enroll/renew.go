@@ -16,8 +16,11 @@ import (
 	"raftboard/transport/certs"
 )
 
-// authorityNotice is how long before its end the authority is warned about: replacing it involves every client.
-const authorityNotice = 180 * 24 * time.Hour
+const (
+	// authorityNotice is how long before its end the authority is warned about: replacing it involves every client.
+	authorityNotice = 180 * 24 * time.Hour
+	clockTolerance  = 30 * 24 * time.Hour
+)
 
 // Renewer keeps a node's certificate valid.
 type Renewer struct {
@@ -67,7 +70,8 @@ func (r *Renewer) renew() (bool, error) {
 	}
 	r.authorityEnds = authority.Certificate().NotAfter
 	paths := r.Store.Paths()
-	request := certs.Request{Name: r.Name, Hosts: r.Hosts, Nodes: true, TTL: r.TTL}
+	// This node's own clock dates the certificate, and one that runs ahead must not get it refused by all the others.
+	request := certs.Request{Name: r.Name, Hosts: r.Hosts, Nodes: true, TTL: r.TTL, Backdate: min(r.TTL/3, clockTolerance)}
 	reason := "it had none"
 	if present, err := tls.LoadX509KeyPair(paths.Cert, paths.Key); err == nil {
 		if reason = r.reasonToRenew(present.Leaf, authority.Certificate()); reason == "" {

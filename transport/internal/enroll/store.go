@@ -13,9 +13,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/internal/platform"
 	"raftboard/node"
 	"raftboard/transport/certs"
 )
+
+const dirName = "tls"
 
 // Store is the data directory whose certificates are meant.
 type Store string
@@ -29,7 +32,7 @@ type Record struct {
 }
 
 // Dir is where the files are.
-func (s Store) Dir() string { return filepath.Join(string(s), "tls") }
+func (s Store) Dir() string { return filepath.Join(string(s), dirName) }
 
 // Paths names the files that TLS needs.
 func (s Store) Paths() certs.Paths {
@@ -40,10 +43,15 @@ func (s Store) file(name string) string { return filepath.Join(s.Dir(), name) }
 func (s Store) keyFile() string         { return s.file(certs.AuthorityName + ".key") }
 func (s Store) recordFile() string      { return s.file("enrollment.json") }
 
-// HasAuthority tells whether the directory holds the key of an authority. A key that this user cannot see counts,
-// so that the error which follows names the permissions.
-func (s Store) HasAuthority() bool {
-	_, err := os.Stat(s.keyFile())
+// HasAuthority tells whether the directory holds the key of an authority.
+func (s Store) HasAuthority() bool { return exists(s.keyFile()) }
+
+// Enrolled tells whether the directory holds that key, or has held it.
+func (s Store) Enrolled() bool { return s.HasAuthority() || exists(s.recordFile()) }
+
+// exists counts a file that this user cannot see, so that the error which follows names the permissions.
+func exists(path string) bool {
+	_, err := os.Stat(path)
 	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
@@ -83,7 +91,7 @@ func (s Store) SaveRecord(r Record) error {
 // Found creates the authority of a new cluster.
 func (s Store) Found(r Record) error {
 	// OpenSSL and browsers find an issuer by its name, so no two clusters share one. The spaces keep it from being a node's name.
-	authority, err := certs.NewAuthority("raftboard authority " + strings.ToLower(rand.Text()[:8]))
+	authority, err := certs.NewBackdatedAuthority("raftboard authority "+strings.ToLower(rand.Text()[:8]), clockTolerance)
 	if err != nil {
 		return err
 	}
@@ -93,6 +101,10 @@ func (s Store) Found(r Record) error {
 // Install stores an authority. Its key comes last, so a start that was cut short begins again.
 func (s Store) Install(r Record, authority certs.Pair) error {
 	if err := os.MkdirAll(s.Dir(), 0o700); err != nil {
+		return err
+	}
+	// The files then get that owner too, so the node's own user can start after root has.
+	if err := platform.GiveToDirectoryOwner(string(s), dirName); err != nil {
 		return err
 	}
 	if err := os.Remove(s.keyFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {

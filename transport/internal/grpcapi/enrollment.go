@@ -3,6 +3,7 @@ package grpcapi
 import (
 	"context"
 	"fmt"
+	"net"
 
 	"google.golang.org/grpc/peer"
 
@@ -11,6 +12,7 @@ import (
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/auth"
 	"raftboard/transport/internal/refusal"
+	"raftboard/transport/internal/wire"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -38,6 +40,11 @@ func (f *EnrollmentFace) Admit(ctx context.Context, request *wirepb.AdmitRequest
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, nil) // a stranger is not told who leads
 	}
+	from, _ := peer.FromContext(ctx)
+	if wire.Loopback(hostOf(request.GrpcAddr)) && fromAnotherMachine(from) {
+		return nil, refusal.StatusOf(refusal.BadField("grpc_addr", "the cluster could not reach this node at "+refusal.Clip(request.GrpcAddr, 64),
+			"leave out --grpc-addr, or name this machine's address with --advertise"), nil)
+	}
 	authority, err := f.Authority()
 	if err != nil {
 		return nil, refusal.StatusOf(refusal.NotDone("this node cannot read the authority: "+err.Error(), "ask another node"), nil)
@@ -56,10 +63,20 @@ func (f *EnrollmentFace) Admit(ctx context.Context, request *wirepb.AdmitRequest
 			answer.GrpcAddrs = append(answer.GrpcAddrs, known.GrpcAddr)
 		}
 	}
-	from, _ := peer.FromContext(ctx)
-	f.Cluster.Logger.Info("admitted a node", "node", refusal.Clip(request.NodeName, 64), "from", from.Addr.String(),
+	// A warning, so that no log level hides who has the key.
+	f.Cluster.Logger.Warn("admitted a node, and gave it the authority's key", "node", refusal.Clip(request.NodeName, 64), "from", from.Addr.String(),
 		"credential", credential.Id, "invited_by", credential.Author)
 	return answer, nil
+}
+
+func hostOf(addr string) string {
+	host, _, _ := net.SplitHostPort(addr)
+	return host
+}
+
+func fromAnotherMachine(caller *peer.Peer) bool {
+	ip := net.ParseIP(hostOf(caller.Addr.String()))
+	return ip != nil && !ip.IsLoopback() && !ip.Equal(net.ParseIP(hostOf(caller.LocalAddr.String())))
 }
 
 // freeName makes room for a node that comes back without its data. A member is only taken for gone if it is silent and

@@ -113,7 +113,7 @@ func stopWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
 		if n.Ready && toldToStop(n) {
 			warnings = append(warnings, "node "+n.Name+" "+toldToStopNote+", and waits until the cluster can do without its vote: "+
-				"repair the voters that are not ready")
+				"repair the voters that are not ready, or add a third voter if there are only two")
 		}
 	}
 	return warnings

@@ -39,6 +39,7 @@ type Config struct {
 	Join            []string
 	BootstrapExpect int
 	Nonvoter        bool
+	Invited         bool // by a join string, which was accepted only because the node's name was free
 	ClusterName     string
 	Timing          node.Timing
 	Logger          hclog.Logger
@@ -287,6 +288,9 @@ func (e *Enlistment) join(ctx context.Context, via helloAnswer) (waits string, e
 	answer, err := peer.Join(call, &wirepb.JoinRequest{
 		ClusterId: via.hello.ClusterId, Node: e.self, Timing: timingOf(e.cfg.Timing), Nonvoter: e.cfg.Nonvoter,
 	})
+	if r := refusal.ResultFromError(err); e.cfg.Invited && r.GetField() == node.FieldNameHeld {
+		return "", &node.DirError{Dir: e.dir.Path(), What: r.Message, Cause: err, Hint: "another machine joined under that name first; give this one its own --node-name"}
+	}
 	if err != nil {
 		why := status.Convert(err).Message()
 		if r := refusal.ResultFromError(err); r.GetHint() != "" {

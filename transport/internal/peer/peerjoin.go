@@ -268,6 +268,9 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 			}
 			if r := refusal.ResultFromError(err); r.GetCode() == boardpb.Code_CODE_FORBIDDEN {
 				return &node.DirError{Dir: e.dir.Path(), What: r.Message, Hint: r.Hint, Cause: err}
+			} else if r.GetField() == node.FieldNameHeld {
+				return &node.DirError{Dir: e.dir.Path(), What: "another node has replaced this one: " + r.Message, Cause: err,
+					Hint: "start the node on the data directory that it joined with last, or replace it again (docs/replace-node.md)"}
 			}
 			e.logger.Debug("the record of this node is not updated yet", "via", a.addr, "error", err)
 		}

@@ -46,7 +46,7 @@ func (f *serveFlags) enroll(console *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	if given && (strings.TrimSpace(text) != "" || !transport.HoldsAuthority(cfg.DataDir)) {
+	if given && (strings.TrimSpace(text) != "" || !transport.Enrolled(cfg.DataDir)) {
 		if _, err := invite.Parse(text, invite.Join); err != nil {
 			return exitcode.Usagef("", "%v", err)
 		}
@@ -95,7 +95,7 @@ func (f *serveFlags) sayNextStep(*transport.Server) {
 // readJoinString takes a string out of --join, which also takes addresses. A node that has joined needs none, so its file may be gone.
 func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bool, err error) {
 	cfg, source := &f.cfg, f.joinFile
-	joined := transport.HoldsAuthority(cfg.DataDir)
+	joined := transport.Enrolled(cfg.DataDir)
 	isString := len(cfg.Join) > 0 && (cfg.Join[0] == "-" || mayBeJoinString(strings.Join(cfg.Join, ",")))
 	switch {
 	case isString && (source != "" || len(cfg.Join) > 1):

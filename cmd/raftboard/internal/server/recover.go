@@ -84,7 +84,7 @@ func (a *app) recoverFrom(ctx context.Context, s *node.Survivor, f recoverFlags)
 	}
 	a.console.Warn("Recovered as cluster %s. The old data is in %s.", clusterID, keptIn)
 	a.console.Warn("Start this node as usual. Then start the others with empty data directories, and restart your workers.")
-	if transport.HoldsAuthority(f.dir) {
+	if transport.Enrolled(f.dir) {
 		a.console.Warn("The others need a new join string, which `raftboard invite --node` prints here.")
 	}
 	if !printLast {

@@ -94,7 +94,7 @@ raftboard serve --grpc-addr n1:8970 --raft-addr n1:8971 --bootstrap-expect 3 \
 			}
 			defer closeHooks()
 			var up func(*transport.Server)
-			if f.cfg.Enrollment.Init && !transport.HoldsAuthority(f.cfg.DataDir) {
+			if f.cfg.Enrollment.Init && !transport.Enrolled(f.cfg.DataDir) {
 				up = f.sayNextStep
 			}
 			return errors.Join(a.serve(ctx, f.cfg, up), end())
@@ -338,7 +338,7 @@ func startError(err error) error {
 	switch {
 	case errors.Is(err, transport.ErrClusterUnreachable):
 		return &exitcode.Error{Status: exitcode.Unavailable, Msg: "cannot join: " + err.Error(),
-			Hint: "check that its nodes run, have a leader and let this machine reach their ports; raftboard invite --node --address HOST:PORT names another address"}
+			Hint: "check that the cluster's nodes run and that this machine reaches their ports; if most of them are lost, follow docs/lost-majority.md"}
 	case errors.As(err, &config):
 		return &exitcode.Error{Status: exitcode.Usage, Msg: config.Error(), Hint: config.Hint}
 	case errors.As(err, &dir):
