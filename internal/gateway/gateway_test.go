@@ -84,6 +84,28 @@ func TestForeignHostsAndOriginsAreRefusedWithAuthOff(t *testing.T) {
 	})
 }
 
+func TestAPageOnAnotherPortOfAProxysNameCannotWrite(t *testing.T) {
+	gatewaytest.Run(t, oneNode(func(c *transport.Config) { c.HTTPHosts = []string{"board.example"} }), func(t *testing.T, c *gatewaytest.Cluster) {
+		for headers, want := range map[string]int{
+			"Accept: */*":              403,
+			"Content-Type: text/plain": 403,
+			"Content-Type: text/plain; a=application/json":            403,
+			"Content-Type: application/x-www-form-urlencoded":         403,
+			"Content-Type: text/plain\r\nAuthorization: Basic YTpi":   403, // a browser adds this by itself
+			"Content-Type: text/plain\r\nSec-Fetch-Site: same-origin": 200,
+			"Content-Type: application/json; charset=utf-8":           200,
+		} {
+			for _, host := range []string{"board.example:8972", "board.example", "127.0.0.1:8972"} {
+				request := "POST " + appendPath + " HTTP/1.1\r\nHost: " + host + "\r\nOrigin: http://board.example:3000\r\n" + headers +
+					"\r\nContent-Length: 1\r\n\r\n1"
+				if got, body := exchange(t, c, 0, request); got != want {
+					t.Errorf("%s with %q: %d %s, want %d", host, headers, got, body, want)
+				}
+			}
+		}
+	})
+}
+
 func TestLargeDeepAndSlowRequestsAreRefusedInTime(t *testing.T) {
 	gatewaytest.Run(t, clustertest.Options{Nodes: 1}, func(t *testing.T, c *gatewaytest.Cluster) {
 		const host = "Host: localhost"

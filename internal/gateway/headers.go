@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"mime"
 	"net"
 	"net/http"
 	"net/url"
@@ -26,11 +27,11 @@ func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
 	for _, origin := range r.Header["Origin"] {
 		// A proxy may end TLS, so a page of this node can be https while the request is not.
 		same := own && (strings.EqualFold(origin, "https://"+r.Host) || r.TLS == nil && strings.EqualFold(origin, "http://"+r.Host))
-		if !same && (otherPage || !g.isProxyOrigin(origin)) {
+		if !same && (otherPage || anyPageCanPost(r) || !g.isProxyOrigin(origin)) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Origin",
 				Message: fmt.Sprintf("web pages of %+.100q may not call this node", origin),
 				Hint: "call the node from a program, without an Origin header; " +
-					"if that address is a proxy for this node, start the node with --http-host NAME"}
+					"if that address is a proxy for this node, start the node with --http-host NAME, and post as application/json"}
 		}
 	}
 	// A page that loads a URL as an image or a script sends no Origin. A person may still follow a link.
@@ -46,6 +47,14 @@ func (g *gateway) isProxyOrigin(origin string) bool {
 	page, err := url.Parse(origin)
 	return err == nil && (page.Scheme == "https" || page.Scheme == "http") &&
 		slices.ContainsFunc(g.node.ProxyHosts(), func(name string) bool { return strings.EqualFold(name, page.Hostname()) })
+}
+
+// anyPageCanPost tells whether a write may come from a page on another port of a proxy's name. Browsers send no Sec-Fetch-Site
+// over plain HTTP. But before such a page sends JSON, a token or another method, they ask for a permission that no node grants.
+func anyPageCanPost(r *http.Request) bool {
+	media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return r.Method == http.MethodPost && r.Header.Get("Sec-Fetch-Site") != "same-origin" &&
+		(err != nil || media != "application/json") && !strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ")
 }
 
 // namesUpstream tells whether host may be a proxy's own name for the nodes, which nginx sends as Host by default.

@@ -89,7 +89,7 @@ export const post = ({ board, counts }, path, body) =>
   call(urlOf(board, path), {
     method: "POST",
     body: JSON.stringify(body),
-    headers: counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {},
+    headers: { "Content-Type": "application/json", ...(counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {}) },
   });
 
 /** @param {Session} session @param {string} path */
