@@ -104,18 +104,31 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	if host.Name == "gemini" {
 		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or export GEMINI_CLI_TRUST_WORKSPACE=true")
 	}
-	if p := a.g.ProfileInUse(); server.Token && p != nil && a.g.TokenFile == p.TokenFile() {
+	p := a.g.ProfileInUse()
+	// The host would send the token to any server at --url, whereas the command line sends it only to the profile's cluster.
+	foreign := p != nil && !a.g.Typed("profile") && !slices.ContainsFunc(p.URLs, func(own string) bool { return sameServer(own, o.url) })
+	if server.Token && p != nil && !foreign && a.g.TokenFile == p.TokenFile() {
 		a.console.Warn("the host cannot read the profile %s, so before you start it: export RAFTBOARD_TOKEN=$(cat %s)", p.Name, hint.Quote(p.TokenFile()))
 	} else if server.Token {
 		a.console.Warn("export RAFTBOARD_TOKEN before you start the host")
 	}
-	if o.url != "" && a.g.TLS.CA != "" {
+	if server.Token && foreign && a.g.TokenFile == p.TokenFile() {
+		a.console.Warn("note: --url names no node of the profile %s; if it leads to that cluster, add --profile %[1]s to see where the token is", p.Name)
+	}
+	if o.url != "" && a.g.TLS.CA != "" && (!foreign || a.g.TLS.CA != p.CAFile()) {
 		a.console.Warn("the host must trust the nodes: export %s=%s", host.CAVariable, hint.Quote(cli.FromRoot(a.g.TLS.CA)))
 	}
 	if o.agent != "" {
 		a.console.Warn("all sessions under the name %s count as one agent: give each its own --agent", o.agent)
 	}
 	return nil
+}
+
+// sameServer compares two URLs without their paths.
+func sameServer(one, other string) bool {
+	a, errA := url.Parse(one)
+	b, errB := url.Parse(other)
+	return errA == nil && errB == nil && a.Scheme == b.Scheme && strings.EqualFold(a.Host, b.Host)
 }
 
 func (a *app) mergeMCPConfig(config mcpconfig.Config, host mcpconfig.Host, o mcpConfigOptions, fs *pflag.FlagSet) (err error) {
