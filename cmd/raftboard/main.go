@@ -58,7 +58,7 @@ func run(ctx context.Context, args []string) error {
 		}
 		err = exitcode.Usagef(manual.UsageHint(cmd, args), "%s", text)
 	}
-	return cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, err)
+	return cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, a.console.HideSplitString(args, err))
 }
 
 // linked is a constant: the version that the linker was told, with -ldflags "-X main.linked=…",

@@ -65,7 +65,10 @@ func checksum(kind Kind, body []byte) []byte {
 	return sum[:checksumBytes]
 }
 
-// clean removes what mail, chat and editors add to a pasted string.
+// constant: the prefixes of both kinds.
+var prefixes = regexp.MustCompile(`rb(join|login)_`)
+
+// clean removes what mail, chat and editors add to a pasted string, and the command that came with it.
 func clean(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) {
@@ -73,7 +76,30 @@ func clean(text string) string {
 		}
 		return r
 	}, text)
-	return strings.Trim(text, "\"'`“”‘’")
+	if at := prefixes.FindStringIndex(text); at != nil {
+		text = text[at[0]:]
+	}
+	return strings.Trim(text, "\"'`“”‘’<>.")
+}
+
+// decode returns the body of a cleaned string, or nil unless the string is of this kind and its checksum fits.
+func decode(text string, kind Kind) []byte {
+	encoded, found := strings.CutPrefix(text, kind.prefix())
+	raw, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
+	if !found || err != nil || len(raw) < 1+checksumBytes {
+		return nil
+	}
+	body := raw[:len(raw)-checksumBytes]
+	if !bytes.Equal(raw[len(body):], checksum(kind, body)) {
+		return nil
+	}
+	return body
+}
+
+// Whole tells whether a text holds all of a string of either kind.
+func Whole(text string) bool {
+	text = clean(text)
+	return decode(text, Join) != nil || decode(text, Login) != nil
 }
 
 // Parse reads a string of the wanted kind. Its errors say the next step, and never repeat the text.
@@ -82,18 +108,13 @@ func Parse(text string, want Kind) (Invitation, error) {
 		return Invitation{}, fmt.Errorf("this is no %s string: it has more than %d bytes; give only what %s printed", want, MaxBytes, want.source())
 	}
 	text = clean(text)
-	encoded, found := strings.CutPrefix(text, want.prefix())
-	if !found {
+	if !strings.HasPrefix(text, want.prefix()) {
 		return Invitation{}, wrongBeginning(text, want)
 	}
 	damaged := fmt.Errorf("the %s string is cut short or altered: copy all of it again, or get a new one with %s", want, want.source())
-	raw, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
-	if err != nil || len(raw) < 1+checksumBytes {
-		return Invitation{}, damaged
-	}
-	body := raw[:len(raw)-checksumBytes]
+	body := decode(text, want)
 	switch {
-	case !bytes.Equal(raw[len(body):], checksum(want, body)):
+	case body == nil:
 		return Invitation{}, damaged
 	case body[0] != version:
 		return Invitation{}, fmt.Errorf("a newer raftboard made this %s string: install the cluster's version here", want)
@@ -121,14 +142,11 @@ func wrongBeginning(text string, want Kind) error {
 	return fmt.Errorf("this is no %s string, or its beginning is cut off: give all that %s printed, from %s on", want, want.source(), want.prefix())
 }
 
-// constant: strings and tokens, and any run of base64 too long for a name, which may be a string without its beginning.
-var secrets = regexp.MustCompile(`\b(rbjoin_|rblogin_|rbt_[a-z0-9]{8}_)[\w-]{8,}|[\w-]{100,}`)
+// nextPiece is more of a string after a space or a line break, which a message may have quoted. It is too long for a word.
+const nextPiece = `(?:(?:\s|\\[nrt])+[\w-]{16,})`
 
-// Looks tells whether a text holds a string of either kind, or a large part of one.
-func Looks(text string) bool {
-	text = clean(text)
-	return strings.Contains(text, Join.prefix()) || strings.Contains(text, Login.prefix()) || !strings.HasPrefix(text, "rbt_") && secrets.MatchString(text)
-}
+// constant: strings and tokens, and any run of base64 too long for a name, which may be a string without its beginning.
+var secrets = regexp.MustCompile(`(rbjoin_|rblogin_|rbt_[a-z0-9]{8}_)(?:[\w-]*` + nextPiece + `+|[\w-]{8,})|[\w-]{100,}`)
 
 // Redact hides the strings and tokens in a message.
 func Redact(message string) string {

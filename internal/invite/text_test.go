@@ -18,7 +18,8 @@ func sample(kind invite.Kind) invite.Invitation {
 func TestAStringSurvivesBeingPasted(t *testing.T) {
 	want := sample(invite.Login)
 	text := want.Encode()
-	for _, pasted := range []string{text, "\ufeff" + text + "\r\n", ` "` + text + `" `, "`" + text + "`", text[:70] + "\r\n  " + text[70:], text[:9] + "\u200b" + text[9:]} {
+	for _, pasted := range []string{text, "\ufeff" + text + "\r\n", ` "` + text + `" `, "`" + text + "`", text[:70] + "\r\n  " + text[70:], text[:9] + "\u200b" + text[9:],
+		"raftboard login " + text, "<" + text + ">", text + ".", "Run `raftboard login " + text + "`.\n"} {
 		if got, err := invite.Parse(pasted, invite.Login); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: %v, %v", pasted, got, err)
 		}
@@ -32,7 +33,8 @@ func TestEveryCutAndEveryChangedCharacterIsNoticed(t *testing.T) {
 		if text[i] == 'A' {
 			other = "B"
 		}
-		for _, damaged := range []string{text[:i], text[i+1:], text[:i] + other + text[i+1:], text[:i] + text[i+1:], text + other} {
+		for _, damaged := range []string{text[:i], text[i+1:], text[:i] + other + text[i+1:], text[:i] + text[i+1:], text + other,
+			"<" + text[:i] + ">", text[:i] + ".", text[:i] + "." + text[i+1:]} {
 			_, err := invite.Parse(damaged, invite.Join)
 			if err == nil || !strings.Contains(err.Error(), "raftboard invite --node") || strings.Contains(err.Error(), text[20:40]) {
 				t.Fatalf("%q: %v", damaged, err)
@@ -61,7 +63,8 @@ func TestMessagesKeepNoSecret(t *testing.T) {
 		"dial " + in.Encode()[12:] + ": no port":       "dial …: no port",
 		"token " + in.Token:                            "token rbt_abcd1234_…",
 		"key items/" + digest:                          "key items/" + digest,
-		"from rbjoin_ on":                              "from rbjoin_ on",
+		fmt.Sprintf("open %q: no such file", in.Encode()[:9]+" "+in.Encode()[9:80]+"\n"+in.Encode()[80:]): `open "rbjoin_…": no such file`,
+		"from rbjoin_ on": "from rbjoin_ on",
 	} {
 		if got := invite.Redact(message); got != want {
 			t.Errorf("got %q, want %q", got, want)

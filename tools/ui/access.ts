@@ -80,7 +80,7 @@ export function accessTests() {
       await signIn(guest, text);
       await see(guest, message);
     }
-    await signIn(guest, `\ufeff"${string.slice(0, 70)} \u200b${string.slice(70)}"`);
+    await signIn(guest, `\ufeff"<${string.slice(0, 70)} \u200b${string.slice(70)}>".`);
     await see(guest, "Only an operator may invite and revoke");
     assert.equal(await guest.getByRole("button", { name: /^(Invite|Revoke)/ }).count(), 0);
     const token = await guest.evaluate(() => sessionStorage.token);

@@ -229,15 +229,23 @@ def test_a_login_string_checks_its_pin_before_it_sends_the_token(founded, impost
     assert "Authorization" not in "".join(impostor.heard)
 
 
+def test_a_string_may_come_with_its_command_or_in_a_sentence(founded):
+    text = founded.invite("ann")["string"]
+    for pasted in (f"raftboard login {text}\n", f"<{text}>", text + ".", f"Run `raftboard login {text}`."):
+        assert who(founded.urls, login=pasted) == "ann"
+
+
 def test_a_damaged_or_misplaced_string_is_refused_and_not_repeated(founded):
     text = founded.invite("ann")["string"]
     with founded.operator() as operator:
         join = operator.request("POST", "/v1/invitations", {"node": True})["string"]
     cut = [text[:end] for end in range(len("rblogin_"), len(text))]
     altered = [text[:at] + "AB"[text[at] == "A"] + text[at + 1 :] for at in range(len("rblogin_"), len(text))]
-    cases = [({"login": damaged}, "cut short or altered") for damaged in [*cut, *altered, text + "é", text + "."]]
+    altered += [text + "é", text + ".A", f"<{text[:-1]}>", text[:-1] + "."]
+    cases = [({"login": damaged}, "cut short or altered") for damaged in [*cut, *altered]]
     cases += [({"login": join}, "serve --join"), ({"login": text[3:]}, "no login string")]
     cases += [({place: text}, "login") for place in ("token", "url", "profile")]
+    cases += [({place: f"raftboard login {text}"}, "login or join string") for place in ("token", "url")]
     for options, reason in cases:
         with pytest.raises(ValueError, match=reason) as refusal:
             raftboard.Board(**options)

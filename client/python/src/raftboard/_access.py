@@ -43,7 +43,7 @@ def read_given(
     path = setting(token_file or "", "TOKEN_FILE")
     if token is not None or token_file is not None:
         token = read_token(path) if path else (token or "").strip()
-    if token and token.startswith((PREFIX, JOIN_PREFIX)):
+    if token and (PREFIX in token or JOIN_PREFIX in token):
         raise ValueError("the token is a login or join string: pass a login string as login, or in RAFTBOARD_LOGIN")
     if url is None:
         url = setting(None, "URL") or None

@@ -71,7 +71,7 @@ def read_token(path: str) -> str:
 
 def parse_urls(urls: str | Sequence[str]) -> list[SplitResult]:
     texts = urls.split(",") if isinstance(urls, str) else urls
-    if any(text.strip().startswith((PREFIX, JOIN_PREFIX)) for text in texts):  # Other errors would repeat the secret.
+    if any(PREFIX in text or JOIN_PREFIX in text for text in texts):  # Other errors would repeat the secret.
         raise ValueError("the URL is a login or join string: pass a login string as login, or in RAFTBOARD_LOGIN")
     parsed = [urlsplit(check_header("url", text.strip().rstrip("/"))) for text in texts]
     if not parsed:

@@ -2,13 +2,14 @@
 
 import base64
 import hashlib
+import re
 import unicodedata
 from dataclasses import dataclass, field
 
 PREFIX, JOIN_PREFIX = "rblogin_", "rbjoin_"
 _VERSION = 1
 _PIN_END, _CHECKSUM_BYTES = 33, 4
-_QUOTES = "\"'`\u201c\u201d\u2018\u2019"
+_PUNCTUATION = "\"'`\u201c\u201d\u2018\u2019<>."
 _GRPC_PORT, _HTTP_PORT = "8970", "8972"
 
 
@@ -26,7 +27,7 @@ class Login:
 
 def parse_login(text: str) -> Login:
     """No error repeats the text, since it is a secret."""
-    text = "".join(c for c in text if not (c.isspace() or unicodedata.category(c) == "Cf")).strip(_QUOTES)
+    text = _clean(text)
     source = "`raftboard invite NAME`"
     if text.startswith(JOIN_PREFIX):
         raise ValueError(
@@ -47,6 +48,13 @@ def parse_login(text: str) -> Login:
     if len(words) != 3 or not all(words[:2]):
         raise damaged
     return Login(body[1:_PIN_END], words[1].split(","), words[0])
+
+
+def _clean(text: str) -> str:
+    """Remove what mail, chat and editors add to a pasted string, and the command that came with it."""
+    text = "".join(c for c in text if not (c.isspace() or unicodedata.category(c) == "Cf"))
+    prefix = re.search(f"{PREFIX}|{JOIN_PREFIX}", text)
+    return text[prefix.start() if prefix else 0 :].strip(_PUNCTUATION)
 
 
 def _decode(encoded: str) -> bytes:

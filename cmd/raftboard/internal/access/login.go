@@ -37,7 +37,7 @@ raftboard login --file ann.login --profile staging`,
 			if err := a.checkLoginFlags(); err != nil {
 				return err
 			}
-			text, err := a.loginString(ctx, args, file)
+			text, err := a.loginString(args, file)
 			if err != nil {
 				return err
 			}

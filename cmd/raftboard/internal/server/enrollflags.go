@@ -1,9 +1,7 @@
 package server
 
 import (
-	"bufio"
 	"errors"
-	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -14,7 +12,6 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/internal/hint"
 	"raftboard/internal/invite"
 	"raftboard/transport"
@@ -97,36 +94,23 @@ func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bo
 	cfg, source := &f.cfg, f.joinFile
 	joined := transport.Enrolled(cfg.DataDir)
 	isString := len(cfg.Join) > 0 && (cfg.Join[0] == "-" || mayBeJoinString(strings.Join(cfg.Join, ",")))
+	var args []string
 	switch {
 	case isString && (source != "" || len(cfg.Join) > 1):
 		return "", false, exitcode.Usagef("--join STRING", "give one join string, and no addresses or --join-file beside it")
 	case isString && cfg.Join[0] == "-":
 		source, cfg.Join = "-", nil
 	case isString:
-		text, cfg.Join = cfg.Join[0], nil
-		return text, true, nil
+		args, cfg.Join = cfg.Join, nil
 	case source == "": // an empty --join is what a failed $(raftboard invite --node) leaves
 		return "", f.given("join") && len(cfg.Join) == 0 && cfg.Auth == transport.AuthToken && cfg.TLS == (certs.Paths{}) && !cfg.Enrollment.Init, nil
 	}
 	typed := source == "-" && console.StdinTerminal
-	if _, err := os.Stat(source); joined && (typed || source != "-" && errors.Is(err, fs.ErrNotExist)) {
+	if _, err := os.Stat(source); joined && args == nil && (typed || source != "-" && errors.Is(err, fs.ErrNotExist)) {
 		return "", false, nil
 	}
-	in, err := console.In.Open(source)
-	if err != nil {
-		return "", false, err
-	}
-	defer func() { _ = in.Close() }() // it was only read
-	limited := bufio.NewReader(userfile.Decoded(io.LimitReader(in, 4*invite.MaxBytes)))
-	end := byte(0)
-	if typed {
-		console.Warn("Paste the join string, and press Enter.")
-		end = '\n'
-	}
-	if text, err = limited.ReadString(end); err != nil && !errors.Is(err, io.EOF) {
-		return "", false, exitcode.Usagef("--join-file FILE", "cannot read the join string from %s: %v", userfile.Label(source), err)
-	}
-	return text, true, nil
+	text, err = console.ReadInvitation(invite.Join, args, source, "join-file")
+	return text, true, err
 }
 
 // mayBeJoinString also accepts what is left of a cut string, which must not reach the log as an address.

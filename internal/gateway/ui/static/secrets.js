@@ -11,9 +11,9 @@ const FRAGMENT = /(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]{40,}/g;
 /** Removes what mail, chat and editors add. @param {string} pasted */
 const clean = (pasted) => pasted.replace(/[\s\p{Cf}"'`‘’“”]/gu, "");
 
-/** Finds a string also after the command that came with it. @param {string} pasted */
+/** Finds a string also after its command, in angle brackets or before a full stop. @param {string} pasted */
 function findString(pasted) {
-  const [, prefix, encoded] = /(rb(?:login|join)_)(.*)/.exec(clean(pasted)) ?? [];
+  const [, prefix, encoded] = /(rb(?:login|join)_)(.*?)[<>.]*$/.exec(clean(pasted)) ?? [];
   return prefix ? { prefix, encoded } : undefined;
 }
 

@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/invite"
+)
+
+// constant: the beginning of a join or login string, and a word that may be a later piece of one.
+var stringStart, stringPiece = regexp.MustCompile(`rb(join|login)_([\w-]|$)`), regexp.MustCompile(`[\w-]{12,}`)
+
+// HideSplitString replaces an error that may repeat a piece of a string. Redact cannot recognize such a piece, because it has no
+// prefix. An error about the command line itself may quote any part of any argument.
+func (con *Console) HideSplitString(args []string, err error) error {
+	at := slices.IndexFunc(args, func(arg string) bool {
+		return stringStart.MatchString(arg) && !slices.ContainsFunc(strings.Fields(arg), invite.Whole)
+	})
+	if err == nil || at < 0 {
+		return err
+	}
+	line, advice := exitcode.Explain(err)
+	repeated := func(piece string) bool {
+		return piece != strings.ToLower(piece) && strings.Contains(invite.Redact(line+"\n"+advice), piece[len(piece)-10:])
+	}
+	if con.Command != nil && !slices.ContainsFunc(stringPiece.FindAllString(strings.Join(args[at:], " "), -1), repeated) {
+		return err
+	}
+	return exitcode.Usagef(StringHint(args[at])+"; put all of it in quotes, or write - for STRING and paste it",
+		"the %s string in this command line was split or cut short; it is a secret, so no argument is shown", stringStart.FindStringSubmatch(args[at])[1])
+}
