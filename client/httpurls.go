@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -55,7 +56,7 @@ func (s *httpSearch) ask(ctx context.Context, ep *endpoint) {
 	if ep.enter() != nil {
 		return
 	}
-	answer, err := wirepb.NewClusterClient(ep.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
+	answer, err := recordedMembers(ctx, ep)
 	ep.exit()
 	if err != nil {
 		return
@@ -70,11 +71,26 @@ func (s *httpSearch) ask(ctx context.Context, ep *endpoint) {
 	s.askNew(ctx)
 }
 
+// recordedMembers waits for a node that has a leader but is not in the cluster's record yet. A new node serves calls in
+// that state, and only its record tells whether the caller reached it at its own port.
+func recordedMembers(ctx context.Context, ep *endpoint) (*wirepb.MembersResponse, error) {
+	for {
+		answer, err := wirepb.NewClusterClient(ep.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
+		if err != nil || answer.HttpUrl == "" || answer.Leader == nil || ownRecord(answer) >= 0 || concurrent.Sleep(ctx, 50*time.Millisecond) != nil {
+			return answer, err
+		}
+	}
+}
+
+func ownRecord(answer *wirepb.MembersResponse) int {
+	return slices.IndexFunc(answer.Members, func(n *boardpb.Node) bool { return n.Id == answer.NodeId })
+}
+
 // httpURLFrom is the HTTP port of a node as seen by a client that reached the node at dialed, or "" if that
 // cannot be told. A wrong guess could send the client's token and writes to another cluster.
 func httpURLFrom(dialed string, answer *wirepb.MembersResponse) string {
 	at, err := url.Parse(answer.HttpUrl)
-	self := slices.IndexFunc(answer.Members, func(n *boardpb.Node) bool { return n.Id == answer.NodeId })
+	self := ownRecord(answer)
 	if err != nil || at.Port() == "" || self < 0 {
 		return ""
 	}
