@@ -90,6 +90,9 @@ func OpenDir(path string, want Want) (*Dir, error) {
 			What: fmt.Sprintf("log store %q is not known", want.LogStore)}
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
+		if _, missing := os.Lstat(path); errors.Is(err, os.ErrPermission) && errors.Is(missing, os.ErrNotExist) {
+			return nil, &DirError{Dir: path, What: "this user may not create it: " + err.Error(), Cause: err, Hint: "run this as root, or give another --data-dir"}
+		}
 		return nil, storeError(path, err)
 	}
 	if err := checkAccess(path); err != nil {

@@ -157,10 +157,19 @@ func (s *Server) advertiseOwnAddress(ctx context.Context, record enroll.Record) 
 	if own == record.Address {
 		return
 	}
+	if record.Address != "" {
+		cfg.Logger.Warn("this machine's address has changed from "+record.Address,
+			"hint", "if the other nodes have moved too, restart them with --join "+net.JoinHostPort(own, portOf(s.GRPCAddr())))
+	}
 	record.Address = own
 	if err := enroll.Store(cfg.DataDir).SaveRecord(record); err != nil { // a full disk must not keep the node from starting
 		cfg.Logger.Warn("cannot remember the advertised address for the next start", "error", err)
 	}
+}
+
+func portOf(addr string) string {
+	_, port, _ := net.SplitHostPort(addr)
+	return port
 }
 
 func (s *Server) askToJoin(ctx context.Context, in invite.Invitation, credential string) (enroll.Record, error) {

@@ -571,3 +571,25 @@ func TestOfTwoNodesThatJoinUnderOneNameOneIsRefused(t *testing.T) {
 		refusedWith(t, e.Died(2), "the name n2 is held")
 	})
 }
+
+func TestStatusNamesABlockedRaftPortAndASecondCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := foundEnrolled(t, 1, nil)
+		e.change = func(c *transport.Config) { c.AdvertiseRaft = e.Members[1].Host + ":1" }
+		e.mustJoin(1, e.joinString(0, 0).Text)
+		time.Sleep(15 * time.Second)
+		if warnings := e.warnings(0); !strings.Contains(warnings, "can reach its Raft port, "+e.Members[1].Host+":1") {
+			t.Errorf("status warns only: %s", warnings)
+		}
+
+		e.Kill(1)
+		e.Wipe(1)
+		e.with[1] = transport.Enrollment{Init: true}
+		e.Restart(1)
+		time.Sleep(5 * time.Second)
+		status, err := e.local(0).Cluster().Status(t.Context(), false)
+		if err != nil || !strings.Contains(status.Nodes[1].Note, "founded another cluster") {
+			t.Errorf("status says %v, %v", status.GetNodes(), err)
+		}
+	})
+}

@@ -47,6 +47,7 @@ type Schedule struct {
 	Logger hclog.Logger
 
 	owner    string
+	saved    *uint64 // the size of the state at the last backup that this process took
 	failures atomic.Uint64
 
 	mu        sync.Mutex // only Run changes the fields below, and it never holds the lock while it uses the disk
@@ -150,8 +151,17 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 		if errors.Is(err, fs.ErrNotExist) {
 			s.findNewest(ctx, src)
 		}
+		if s.outgrown(src) {
+			break
+		}
 	}
 	return ctx.Err() == nil
+}
+
+// outgrown tells that the newest backup lacks most of the data, as that of a new cluster does after the first writes or a
+// restore. It never holds when an early backup would push out an old one.
+func (s *Schedule) outgrown(src Source) bool {
+	return s.saved != nil && src.StateBytes() > *s.saved*2 && s.files < s.Keep
 }
 
 // awaitMajority returns when the node has every acknowledged write, or false when ctx ends.
@@ -173,11 +183,12 @@ func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.T
 
 func (s *Schedule) take(ctx context.Context, src Source) error {
 	defer s.busy()()
-	began := time.Now()
+	began, size := time.Now(), src.StateBytes()
 	made, err := s.write(ctx, src, src.Wall().Truncate(time.Second))
 	if err != nil {
 		return err
 	}
+	s.saved = &size
 	s.Logger.Info("took a backup", "file", s.path(made.name), "bytes", made.bytes, "index", made.index, "took", time.Since(began).Round(time.Millisecond).String())
 	files, err := s.list(ctx)
 	if err != nil {

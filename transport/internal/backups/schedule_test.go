@@ -38,9 +38,10 @@ type machine struct {
 	schedule      *Schedule
 	stop          func()
 
-	skew     atomic.Int64 // of the wall clock
-	required atomic.Uint64
-	disk     atomic.Pointer[func(io.Writer) io.Writer] // stands between the snapshot and its file
+	skew       atomic.Int64 // of the wall clock
+	required   atomic.Uint64
+	stateBytes atomic.Uint64
+	disk       atomic.Pointer[func(io.Writer) io.Writer] // stands between the snapshot and its file
 }
 
 func newMachine(t *testing.T) *machine {
@@ -85,7 +86,7 @@ func (m *machine) WriteSnapshot(w io.Writer) error {
 	return snapshot.Persist(&sink{w: w})
 }
 
-func (m *machine) StateBytes() uint64    { return m.fsm.View().StateBytes() }
+func (m *machine) StateBytes() uint64    { return m.stateBytes.Load() }
 func (m *machine) RequiredSpace() uint64 { return m.required.Load() }
 func (m *machine) Wall() time.Time       { return time.Now().Add(time.Duration(m.skew.Load())) }
 
@@ -346,5 +347,16 @@ func TestASlowBackupIsOverdueAndEndsWithTheNode(t *testing.T) {
 		}
 		m.want("01T0000")
 		m.wantState("01T0000", "")
+	})
+}
+
+func TestABackupComesEarlyWhenTheDataHasDoubledAndNoOldOneWouldGo(t *testing.T) {
+	onMachine(t, func(t *testing.T, m *machine) {
+		m.restart()
+		for _, size := range []uint64{100, 200, 201, 1000} {
+			m.stateBytes.Store(size)
+			pass(10 * time.Minute)
+		}
+		m.want("01T0000", "01T0001", "01T0021")
 	})
 }

@@ -23,6 +23,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// unknownAuthority is what package x509 says, and gRPC passes on only as text.
+const unknownAuthority = "certificate signed by unknown authority"
+
 // peerStates asks another node for its row of the status.
 type peerStates interface {
 	State(ctx context.Context, id string) (*wirepb.NodeState, error)
@@ -93,7 +96,7 @@ func (s *Monitor) Status(ctx context.Context, actor *boardpb.Actor, local bool) 
 		answer.Nodes = s.AskStates(ctx, append(slices.Clone(own.Voters), own.Nonvoters...))
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(len(own.Voters), answer.Nodes), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
-			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), backupWarnings(answer.Nodes))
+			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes {
@@ -171,6 +174,9 @@ func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
 		return state
 	}
 	unreachable.Note = refusal.Clip(status.Convert(err).Message(), 256)
+	if s.AdmitsNodes && strings.Contains(unreachable.Note, unknownAuthority) {
+		unreachable.Note = unknownAuthority + ": it may have founded another cluster with --init (docs/replace-node.md)"
+	}
 	return unreachable
 }
 

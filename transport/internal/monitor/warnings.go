@@ -42,6 +42,19 @@ func snapshotWarnings(nodes []*wirepb.NodeState) (warnings []string) {
 	return warnings
 }
 
+// firstContactMs is far longer than a leader needs to call a node that has just started.
+const firstContactMs = 10_000
+
+// raftPortWarnings names the nodes that answer on their gRPC port, but have never heard from the leader on their Raft port.
+func raftPortWarnings(leader *wirepb.Leader, nodes []*wirepb.NodeState) (warnings []string) {
+	for _, n := range nodes {
+		if leader != nil && n.Id != leader.NodeId && n.Role == "follower" && n.LastLog == 0 && n.LastContactMs < 0 && n.UptimeMs > firstContactMs {
+			warnings = append(warnings, fmt.Sprintf("node %s has not heard from the leader: check that the other nodes can reach its Raft port, %s", n.Name, n.RaftAddr))
+		}
+	}
+	return warnings
+}
+
 // levelWarnings names the members that report less than the feature level that the cluster has reached.
 func levelWarnings(cluster *boardpb.ClusterRecord) (warnings []string) {
 	for _, rec := range cluster.GetNodes() {
