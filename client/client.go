@@ -35,6 +35,8 @@ type Config struct {
 	// read anew for each stream, and goes before Token. Leases are lost with the credential, unless the
 	// file has the next one by then.
 	Token, TokenFile string
+	// TokenFunc is asked for the token of each stream if Token and TokenFile are empty. It must be safe for concurrent use.
+	TokenFunc func() (string, error)
 	// Name is sent as x-raftboard-client, "name/version".
 	Name string
 	// TLS is asked for the configuration of each new connection, so that certificates may be
@@ -97,7 +99,7 @@ func (c Config) Validate() error {
 	if c.As != "" && !regexp.MustCompile(nameWithRoles).MatchString(c.As) {
 		return fmt.Errorf("client: As %q is no principal name: it must match %s, with an optional :ROLE,ROLE behind it", c.As, principalName)
 	}
-	if c.tokens() != (tokens{}) && c.TLS == nil {
+	if c.tokens().given() && c.TLS == nil {
 		return errors.New("client: a token is sent over TLS alone, and TLS is nil")
 	}
 	if c.Timeout <= 0 || c.NoLeader <= 0 {
@@ -186,7 +188,7 @@ func newClient(cfg Config) *Client {
 
 func (c *Client) tokens() tokens { return c.cfg.tokens() }
 
-func (c Config) tokens() tokens { return tokens{c.Token, c.TokenFile} }
+func (c Config) tokens() tokens { return tokens{c.Token, c.TokenFile, c.TokenFunc} }
 
 // Close ends all calls, watches, connections and renewals of this client and waits for
 // its goroutines. Loops left open end by their ttl, leases by their

@@ -19,9 +19,11 @@ import (
 
 // ProfileConfig returns the endpoints, authorities and token that `raftboard login` saved under a name. The name "" means
 // the profile of RAFTBOARD_PROFILE, or else the current one. Dial never reads a profile by itself.
+// A running client takes over a new login to the same cluster. After a logout or a login to another, it keeps what it has.
 func ProfileConfig(name string) (Config, error) {
 	store := profile.UserStore()
-	name, err := store.Selected(cmp.Or(name, strings.TrimSpace(os.Getenv(profile.Variable))))
+	named := cmp.Or(name, strings.TrimSpace(os.Getenv(profile.Variable)))
+	name, err := store.Selected(named)
 	if err != nil {
 		return Config{}, fmt.Errorf("client: %w", err)
 	}
@@ -32,12 +34,21 @@ func ProfileConfig(name string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("client: %w; `raftboard login` saves one", err)
 	}
+	if err := p.CheckLoginVariable(); err != nil && named == "" {
+		return Config{}, fmt.Errorf("client: %w: run `raftboard login`, name the profile, or use LoginConfig", err)
+	}
 	files, err := certs.OpenClient(certs.Paths{CA: p.CAFile()})
 	if err != nil {
 		return Config{}, fmt.Errorf("client: the profile %s: %w", name, err)
 	}
 	cfg := DefaultConfig()
-	cfg.Endpoints, cfg.TokenFile, cfg.TLS = p.Endpoints, p.TokenFile(), files.Fresh("")
+	cfg.Endpoints = p.Endpoints
+	if cfg.TLS, err = p.FollowTLS(files.Fresh("")); err == nil {
+		cfg.TokenFunc, err = p.FollowToken()
+	}
+	if err != nil {
+		return Config{}, fmt.Errorf("client: %w", err)
+	}
 	return cfg, nil
 }
 

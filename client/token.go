@@ -15,10 +15,18 @@ import (
 
 // tokens is where the token of a client comes from. A file is read for each new stream and each call
 // beside one, so that a token can be replaced while the client works.
-type tokens struct{ text, file string }
+type tokens struct {
+	text, file string
+	source     func() (string, error)
+}
+
+func (t tokens) given() bool { return t.text+t.file != "" || t.source != nil }
 
 // current is the token to use now.
 func (t tokens) current() (string, error) {
+	if t.text+t.file == "" && t.source != nil {
+		return t.source()
+	}
 	if t.file == "" {
 		return t.text, nil
 	}
@@ -34,7 +42,7 @@ func (t tokens) current() (string, error) {
 
 // option has gRPC send the token with each call and each new stream, if there is one.
 func (t tokens) option() grpc.DialOption {
-	if t == (tokens{}) {
+	if !t.given() {
 		return grpc.EmptyDialOption{}
 	}
 	return grpc.WithPerRPCCredentials(t)

@@ -52,7 +52,7 @@ func TestAProfileOutlivesTheNodeThatItWasMadeWith(t *testing.T) {
 	login := user.run("invite", "ann", "--role", "operator", "--data-dir", first.data)
 	tunnel := strings.Replace(first.grpc, "127.0.0.1", "localhost", 1)
 	user.run("login", login, "--profile", "tunnel", "--endpoints", tunnel)
-	user.run("login", login)
+	user.run("login", login, "--profile", "default")
 
 	second := launchManaged(t, "n2", "--join", user.run("invite", "--node"))
 	store := profile.Store(user.dir)
@@ -114,6 +114,18 @@ func TestGoProgramsLogInOnRequestAndDevWarnsOfAProfile(t *testing.T) {
 	wantAnn(client.ProfileConfig("default"))
 	if _, err := client.ProfileConfig(""); err == nil {
 		t.Error("RAFTBOARD_PROFILE=none gave a profile")
+	}
+
+	// A program keeps the token and the authority of its cluster when the profile's name goes to another.
+	earlier, err := client.ProfileConfig("default")
+	other := launchManaged(t, "m1", "--init")
+	user.run("logout", "default")
+	user.run("login", user.run("invite", "bob", "--data-dir", other.data))
+	wantAnn(earlier, err)
+	t.Setenv("RAFTBOARD_PROFILE", "")
+	t.Setenv("RAFTBOARD_LOGIN", login)
+	if _, err := client.ProfileConfig(""); err == nil || !strings.Contains(err.Error(), "another cluster") {
+		t.Errorf("with the string of another cluster in RAFTBOARD_LOGIN: %v", err)
 	}
 
 	dev := launchWith(t, []string{"RAFTBOARD_PROFILE="}, "dev", "--grpc-addr", unusedAddr())

@@ -2,6 +2,8 @@ package profile
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"time"
 
 	"raftboard/internal/invite"
@@ -145,4 +148,26 @@ func (p Profile) Trusts(caFile string) bool {
 		}
 	}
 	return len(given) > 0
+}
+
+// Foreign tells whether a file holds authorities, and none of the profile's. While an authority is replaced, the files of
+// one cluster differ but overlap.
+func (p Profile) Foreign(caFile string) bool {
+	given, _ := certs.Read(caFile) // whoever uses the file reports that
+	return len(given) > 0 && !slices.ContainsFunc(given, func(c *x509.Certificate) bool { return p.hasAuthority(sha256.Sum256(c.Raw)) })
+}
+
+func (p Profile) hasAuthority(hash [sha256.Size]byte) bool {
+	own, _ := certs.Read(p.CAFile()) // Check reports that
+	return slices.ContainsFunc(own, func(c *x509.Certificate) bool { return sha256.Sum256(c.Raw) == hash })
+}
+
+// CheckLoginVariable refuses a profile that nobody named if RAFTBOARD_LOGIN is for another cluster. Python would go there.
+func (p Profile) CheckLoginVariable() error {
+	login, unfit := invite.Parse(os.Getenv("RAFTBOARD_LOGIN"), invite.Login)
+	token, _ := tokenfile.Read(p.TokenFile()) // the string of this login may pin an authority that was replaced since
+	if unfit == nil && login.Token != token && (!p.hasAuthority(login.Pin) || login.Cluster != p.Cluster) {
+		return fmt.Errorf("RAFTBOARD_LOGIN is for another cluster than the current profile, %s", p.Name)
+	}
+	return nil
 }

@@ -118,3 +118,18 @@ func TestAnOldCommandDoesNotReaddressANewLogin(t *testing.T) {
 		t.Errorf("got %v, %v", p.Endpoints, err)
 	}
 }
+
+func TestARunningClientFollowsOnlyTheLoginsToItsCluster(t *testing.T) {
+	store, p, bundle := saved(t)
+	current, err := p.FollowToken()
+	must(t, err)
+	for _, step := range []struct{ cluster, saved, want string }{{"one", "b", "b"}, {"two", "c", "b"}, {"one", "d", "d"}} {
+		next := p
+		next.ClusterID = step.cluster // under the same authority
+		_, err := store.Save(next, bundle, token+step.saved)
+		must(t, err)
+		if got, err := current(); got != token+step.want {
+			t.Errorf("after the login %v: %q, %v", step, got, err)
+		}
+	}
+}

@@ -132,14 +132,19 @@ func (s Store) Save(p Profile, authorities []byte, token string) (Profile, error
 		return p, err
 	}
 	_ = os.Chmod(p.Dir, 0o700) // it may have existed; some file systems have no modes
-	// In this order, no reader sends the new token to a server that only the old authority vouches for.
+	// In this order, no reader takes the token or the authority of one cluster for those of another.
+	if _, missing := os.Stat(p.TokenFile()); missing == nil && p.CheckCluster() != nil {
+		if err := replaceFile(p.TokenFile(), nil); err != nil {
+			return p, err
+		}
+	}
+	if err := p.writeSettings(); err != nil {
+		return p, err
+	}
 	if err := replaceFile(p.CAFile(), authorities); err != nil {
 		return p, err
 	}
-	if err := replaceFile(p.TokenFile(), []byte(token+"\n")); err != nil {
-		return p, err
-	}
-	return p, p.writeSettings()
+	return p, replaceFile(p.TokenFile(), []byte(token+"\n"))
 }
 
 // Use makes a profile the current one. With None, no profile is current.

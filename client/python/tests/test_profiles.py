@@ -132,6 +132,8 @@ def test_a_profile_that_nobody_named_gives_way_to_another_cluster(founded, node,
         who(node.urls, profile="apollo")
     with pytest.raises(raftboard.NotDone, match="'apollo' was not used, because the URLs are on loopback"):
         who(impostor.url)
+    with pytest.raises(raftboard.NotDone, match="'apollo' was not used, because you gave a credential and a server"):
+        who(founded.urls, token="own", server_name="localhost")
     both = founded.folder / "both.crt"
     both.write_bytes(impostor.bundle)
     with pytest.raises(raftboard.Forbidden, match=r"no credential.*'apollo' was not used.*another authority"):
@@ -171,6 +173,44 @@ def test_a_running_client_follows_a_new_login_only_to_the_same_cluster(founded, 
             with pytest.raises(raftboard.Forbidden, match=r"profile 'apollo'.*raftboard login"):
                 principal(board)
             board.close()
+
+
+def test_no_token_goes_to_another_cluster_under_the_same_authority(founded, home, monkeypatch):
+    first = founded.log_in("ann")
+    folder = home / "profiles/apollo"
+    pin = "apollo@" + json.loads((folder / "profile.json").read_text())["cluster_id"]
+    files = {"cacert": folder / "ca.crt", "token_file": folder / "token"}
+    with raftboard.Board() as board, raftboard.Board(founded.urls, profile="none", **files) as child:
+        founded.log_in("bob", "--profile=apollo")
+        change_profile(home, cluster_id="another")
+        founded.revoke(first)
+        for client in (board, child):
+            with pytest.raises(raftboard.Forbidden):
+                principal(client)
+    monkeypatch.setenv("RAFTBOARD_TOKEN_FILE", str(folder / "token"))
+    monkeypatch.setenv("RAFTBOARD_PROFILE_PIN", pin)
+    with pytest.raises(ValueError, match="no longer belongs"):
+        who(founded.urls, profile="none", cacert=founded.cacert)
+
+
+def test_variables_lead_to_no_other_cluster_in_silence(founded, home, impostor, monkeypatch, caplog):
+    text = founded.log_in("ann")["string"]
+    with monkeypatch.context() as worker:
+        for name, value in {"URL": impostor.url, "CACERT": str(impostor.cacert), "TOKEN": "own"}.items():
+            worker.setenv(f"RAFTBOARD_{name}", value)
+        for named in ({"profile": "apollo"}, {"login": text}):
+            with pytest.raises(ValueError, match="variables lead to another cluster"):
+                raftboard.Board(**named)
+    shutil.copytree(home / "profiles/apollo", home / "profiles/twin")
+    change_profile(home, cluster_id="another")
+    with monkeypatch.context() as worker:
+        worker.setenv("RAFTBOARD_TOKEN_FILE", str(home / "profiles/apollo/token"))
+        with pytest.raises(ValueError, match="variables lead to another cluster"):
+            raftboard.Board(profile="twin")
+    shutil.copy(impostor.cacert, home / "profiles/apollo/ca.crt")
+    monkeypatch.setenv("RAFTBOARD_LOGIN", founded.invite("bob")["string"])
+    assert who(founded.urls) == "bob"
+    assert "RAFTBOARD_LOGIN wins over the current profile 'apollo'" in caplog.text
 
 
 def change_profile(home, **changes):

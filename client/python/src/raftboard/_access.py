@@ -1,12 +1,15 @@
 """Where to connect, whom to trust and what to show: arguments, then variables, then a profile or login string."""
 
+import hashlib
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from urllib.parse import SplitResult, urlsplit
 
 from ._config import Access, File, is_loopback, parse_urls, read_token, setting
+from ._engine import log
 from ._login import JOIN_PREFIX, PREFIX, Login, parse_login
+from ._pin import check_pins, cluster_of
 from ._profile import NO_PROFILE, Profile, current_name, read_profile
 from ._tls import PinnedTLS, ProfileTLS, TLSFiles, read_certificates
 
@@ -22,6 +25,10 @@ class Given:
     cacert: str | None
     cert: str
     key_file: str
+    server_name: str
+    # These repeat the files above if a variable named them, which a caller may not know of.
+    inherited_cacert: str
+    inherited_token_file: str
 
     @property
     def has_credential(self) -> bool:
@@ -35,9 +42,12 @@ def read_given(
     cacert: File | None,
     cert: File | None,
     key_file: File | None,
+    server_name: str | None,
 ) -> Given:
+    inherited_cacert, inherited_token_file = setting(None, "CACERT") if cacert is None else "", ""
     if token is None and token_file is None:
-        token, token_file = setting(None, "TOKEN") or None, setting(None, "TOKEN_FILE") or None
+        inherited_token_file = setting(None, "TOKEN_FILE")
+        token, token_file = setting(None, "TOKEN") or None, inherited_token_file or None
     if token and token_file:
         raise ValueError("give either a token or a token file, not both")
     path = setting(token_file or "", "TOKEN_FILE")
@@ -45,6 +55,8 @@ def read_given(
         token = read_token(path) if path else (token or "").strip()
     if token and (PREFIX in token or JOIN_PREFIX in token):
         raise ValueError("the token is a login or join string: pass a login string as login, or in RAFTBOARD_LOGIN")
+    check_pins(inherited_cacert)
+    check_pins(inherited_token_file)
     if url is None:
         url = setting(None, "URL") or None
     return Given(
@@ -55,6 +67,9 @@ def read_given(
         cacert=setting(cacert, "CACERT") or (None if cacert is None else ""),
         cert=setting(cert, "CERT"),
         key_file=setting(key_file, "KEY_FILE"),
+        server_name=setting(server_name, "SERVER_NAME"),
+        inherited_cacert=inherited_cacert,
+        inherited_token_file=inherited_token_file,
     )
 
 
@@ -63,15 +78,44 @@ def find_access(given: Given, profile: str | None, login: str | None) -> Access:
         raise ValueError("give either a profile or a login string, not both")
     if profile is None and login is None:
         profile = setting(None, "PROFILE") or None
-        if profile is None:
-            login = setting(None, "LOGIN")
+        if profile is None and (login := setting(None, "LOGIN")):
+            _warn_of_other_cluster(parse_login(login))
     if login:
         parsed = parse_login(login)
+        if (inherited := _authorities(given.inherited_cacert)) and not _has_pin(inherited, parsed):
+            raise _overruled("the login string")
         saved = _saved_from(parsed) if profile is None else None
         return _with_profile(given, saved) if saved else _with_login(given, parsed)
     if profile is None:
         return _with_current_profile(given)
-    return _alone(given) if profile in ("", NO_PROFILE) else _with_profile(given, read_profile(profile))
+    return _alone(given) if profile in ("", NO_PROFILE) else _with_named_profile(given, read_profile(profile))
+
+
+def _with_named_profile(given: Given, saved: Profile) -> Access:
+    """Under `raftboard work`, variables lead to the worker's cluster."""
+    inherited = _authorities(given.inherited_cacert)
+    other_token = cluster_of(given.inherited_token_file) not in (None, cluster_of(saved.token_file))
+    if other_token or (inherited and inherited.isdisjoint(saved.authorities)):
+        raise _overruled(f"the profile {saved.name!r}")
+    return _with_profile(given, saved)
+
+
+def _overruled(origin: str) -> ValueError:
+    return ValueError(
+        f"you gave {origin}, but variables lead to another cluster: "
+        "unset RAFTBOARD_URL, RAFTBOARD_CACERT, RAFTBOARD_TOKEN, RAFTBOARD_TOKEN_FILE and RAFTBOARD_CERT"
+    )
+
+
+def _has_pin(authorities: frozenset[bytes], login: Login) -> bool:
+    return any(hashlib.sha256(authority).digest() == login.pin for authority in authorities)
+
+
+def _warn_of_other_cluster(login: Login) -> None:
+    with suppress(ValueError):  # The string works without a profile.
+        saved = read_profile(current_name())
+        if saved.token != login.token and not _has_pin(saved.authorities, login):
+            log.warning("RAFTBOARD_LOGIN wins over the current profile %r, which is another cluster's", saved.name)
 
 
 def _saved_from(login: Login) -> Profile | None:
@@ -88,6 +132,9 @@ def _with_current_profile(given: Given) -> Access:
     complete = urls and given.cacert is not None and given.has_credential
     if complete or any(url.scheme == "http" for url in urls) or (name := current_name()) in ("", NO_PROFILE):
         return _alone(given)
+    if given.server_name and given.has_credential:  # As for a proxy with a public certificate.
+        reason = "you gave a credential and a server name; pass it as profile to use it too"
+        return replace(_alone(given), passed_over=f"; the profile {name!r} was not used, because {reason}")
     saved = read_profile(name)
     known = {urlsplit(url).netloc for url in saved.urls}
     if given.endpoints and set(given.endpoints).isdisjoint(saved.endpoints):
@@ -104,11 +151,15 @@ def _with_current_profile(given: Given) -> Access:
 def _has_other_authority(given: Given, saved: Profile) -> bool:
     if not given.cacert:
         return given.cacert is not None  # An empty one stands for the authorities of the system.
-    try:
-        authorities = read_certificates(given.cacert)
-    except OSError as error:
-        raise ValueError(f"check the file cacert={given.cacert!r}: {error}") from error
+    authorities = _authorities(given.cacert)
     return not authorities or not authorities <= saved.authorities
+
+
+def _authorities(cacert: str) -> frozenset[bytes]:
+    try:
+        return read_certificates(cacert) if cacert else frozenset()
+    except OSError as error:
+        raise ValueError(f"check the file {cacert=}: {error}") from error
 
 
 def _alone(given: Given) -> Access:

@@ -7,6 +7,7 @@ from typing import Self
 from ._access import find_access, read_given
 from ._config import Config, File, default_timeout, setting, system_user
 from ._engine import Engine, Runner, engine
+from ._pin import cluster_of
 from ._records import Object, Result
 from ._session import Request, Session
 
@@ -43,7 +44,7 @@ class Client:
         The URLs, the authority and the token that are still missing come from the `profile` that
         `raftboard login` has saved, by default the current one, or from a `login` string.
         """
-        given = read_given(url, token, token_file, cacert, cert, key_file)
+        given = read_given(url, token, token_file, cacert, cert, key_file, server_name)
         access = find_access(given, profile, login)
         self._config = Config(
             **vars(access),
@@ -51,7 +52,8 @@ class Client:
             name=setting(name, "AS") or ("" if access.token or given.cert else system_user()),
             agent=agent,
             parent_agent=parent_agent,
-            server_name=setting(server_name, "SERVER_NAME"),
+            server_name=given.server_name,
+            token_cluster=cluster_of(access.token_file),
             incarnation=setting(incarnation, "INCARNATION"),
             timeout=default_timeout() if timeout is None else timeout,
         )

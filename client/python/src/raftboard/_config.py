@@ -36,6 +36,7 @@ class Config(Access):
     agent: str
     parent_agent: str
     server_name: str
+    token_cluster: str | None  # The cluster of the profile that has the token file, if one has.
     incarnation: str
     timeout: float
 

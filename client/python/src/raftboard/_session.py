@@ -18,6 +18,7 @@ from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._http import ClientRefused, Node, NotANode, Response
 from ._lanes import Lane
+from ._pin import check_cluster
 from ._records import Object, decode, encode, given
 from ._tls import NotPinned, ProfileTLS
 
@@ -185,6 +186,7 @@ class Session:
                 token = read_token(self.config.token_file)
                 if self.config.renewal and isinstance(self.config.tls, ProfileTLS):
                     self.config.tls.check_cluster(os.path.join(os.path.dirname(self.config.token_file), "ca.crt"))
+                check_cluster(self.config.token_file, self.config.token_cluster)
                 self.token = token
 
     def move_on(self, failed: Node) -> None:

@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ._engine import log
+from ._pin import check_cluster, cluster_of
 
 _REFUSING_ALERT = re.compile("ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|HANDSHAKE_FAILURE|DECRYPT_ERROR)")
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")
@@ -23,6 +24,7 @@ class TLSFiles:
         self._paths = [path and os.path.abspath(path) for path in (cacert, cert, key_file)]
         self.has_certificate = bool(cert)
         self._loaded = self._stamps()
+        self._cluster = cluster_of(self._paths[0])
         self._context = self._load()
 
     def context(self) -> ssl.SSLContext:
@@ -47,6 +49,7 @@ class TLSFiles:
         cacert, cert, key_file = self._paths
         try:
             context = self._trusting(cacert)
+            check_cluster(cacert, self._cluster)
             if cert:
                 context.load_cert_chain(cert, key_file or None)
         except OSError as error:

@@ -21,6 +21,7 @@ import (
 	"raftboard/internal/concurrent"
 	"raftboard/internal/hint"
 	"raftboard/internal/jsonform"
+	"raftboard/internal/profile"
 	"raftboard/transport"
 )
 
@@ -39,7 +40,8 @@ func (a *app) inviteCommand() *cobra.Command {
 a join string for "raftboard serve --join", whose holder gets full control of the cluster. A string is shown only once,
 and works on any number of machines until it expires or "raftboard token revoke" ends it.
 
-Without a login or another credential, invite signs in as the node of RAFTBOARD_DATA_DIR or ` + cli.DefaultDataDir + `.`,
+Unless you give a credential or name a profile, invite signs in as the node of RAFTBOARD_DATA_DIR, else with the
+current profile, else as the node of ` + cli.DefaultDataDir + `. It says which cluster the string is for.`,
 		Example: `raftboard invite --node
 raftboard invite ann --role operator
 raftboard invite ci --boards default --keys 'claims/**' --ttl 24h`,
@@ -131,6 +133,11 @@ func (a *app) invite(ctx context.Context, f inviteFlags, cred *boardpb.Credentia
 	if f.TTL > 0 {
 		expiry = "expires in " + render.Duration(f.TTL.Milliseconds())
 	}
+	nodes := made.Endpoints
+	if len(f.addresses) > 0 {
+		nodes = a.g.Endpoints
+	}
+	a.console.Warn("The string is for the cluster at %s, reached %s.", strings.Join(nodes, ", "), a.signedInBy())
 	a.console.Warn("%s", next)
 	a.console.Warn("Keep the string secret. It %s. To revoke it, run: %s", expiry, strings.TrimSuffix(a.console.Hint("{token-revoke}"), "ID")+made.ID)
 	if len(f.addresses) == 0 && !slices.ContainsFunc(made.Endpoints, func(addr string) bool { return !cli.IsLoopback(addr) }) {
@@ -144,16 +151,47 @@ func (a *app) signIn(ctx context.Context) error {
 	if a.g.DataDir != "" {
 		a.awaitNode(ctx, a.g.DataDir)
 	}
-	if err := a.remote.SignIn(); err != nil || a.g.HasCredential() || a.g.ProfileInUse() != nil {
-		return err
+	if a.g.DataDir != "" || a.g.HasCredential() || a.g.Profile != "" && a.g.Profile != profile.None {
+		return a.remote.SignIn()
 	}
-	dir := cmp.Or(cli.Getenv("RAFTBOARD_DATA_DIR"), cli.DefaultDataDir)
-	if !a.console.Command.Flags().Changed("endpoints") {
+	hasEndpoints := a.console.Command.Flags().Changed("endpoints")
+	dir := cli.Getenv("RAFTBOARD_DATA_DIR")
+	if dir == "" {
+		if err := a.remote.SignIn(); err != nil {
+			return err
+		}
+		if p := a.g.ProfileInUse(); p != nil && hasEndpoints {
+			return nil
+		} else if p != nil {
+			return refuseTwoClusters(ctx, *p, cli.DefaultDataDir)
+		}
+		dir = cli.DefaultDataDir
+	}
+	if !hasEndpoints {
 		a.awaitNode(ctx, dir)
 	} else if _, err := transport.ReadLocalAccess(dir); err != nil {
-		return nil // the nodes at those endpoints will say what is missing
+		return a.remote.SignIn() // the nodes at those endpoints will say what is missing
 	}
 	return a.g.SignInAsLocalNode(dir)
+}
+
+// refuseTwoClusters does not guess between the current profile and a node of another cluster that runs in dir.
+func refuseTwoClusters(ctx context.Context, current profile.Profile, dir string) error {
+	if node, err := transport.ReadLocalAccess(dir); err == nil && current.Foreign(node.TLS.CA) && cli.Listens(ctx, []string{node.Endpoint}) {
+		return exitcode.Usagef("add --data-dir "+hint.Quote(dir)+" for the node's cluster, or --profile "+current.Name+" for the profile's",
+			"the node in %s belongs to another cluster than the current profile, %s (%s)", dir, current.Name, describe(current))
+	}
+	return nil
+}
+
+func (a *app) signedInBy() string {
+	switch p := a.g.ProfileInUse(); {
+	case a.g.DataDir != "":
+		return "by the directory " + a.g.DataDir
+	case p != nil:
+		return "by the profile " + p.Name
+	}
+	return "by flags or variables"
 }
 
 // directoryWithin is how long a node that was just started may take to create its directory, unless --timeout is given.

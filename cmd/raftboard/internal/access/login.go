@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -28,8 +29,8 @@ func (a *app) loginCommand() *cobra.Command {
 		Long: `An operator gets the string from "raftboard invite NAME". Without an argument, login takes it from --file or
 RAFTBOARD_LOGIN, or asks for it. It sends the string's token only to nodes of the authority that the string pins.
 
-The profile becomes the current one. It is named after the cluster, unless --profile names it. --endpoints replaces
-the addresses in the string.`,
+The profile becomes the current one. Unless --profile names it, login renews your profile of the same cluster and
+principal, or names a new one after the cluster. --endpoints replaces the addresses in the string.`,
 		Example: `raftboard login
 raftboard login --file ann.login --profile staging`,
 		Args: cobra.ArbitraryArgs,
@@ -128,11 +129,12 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 	if _, _, err := c.OwnCredential(ctx, you); errors.Is(err, client.ErrUnauthenticated) { // a read checks that it is still valid
 		return p, nil, err
 	}
+	urls := c.Cluster().HTTPURLs(ctx) // first, because it waits until a new node is among the members
 	members, err := c.Cluster().Membership(ctx, true)
 	if err != nil {
 		return p, nil, err
 	}
-	p = profile.Profile{ClusterID: members.ClusterID, Principal: you.GetPrincipal(), Endpoints: cfg.Endpoints, URLs: c.Cluster().HTTPURLs(ctx)}
+	p = profile.Profile{ClusterID: members.ClusterID, Principal: you.GetPrincipal(), Endpoints: cfg.Endpoints, URLs: urls}
 	// If no address is a member's own, this machine probably cannot reach those, as behind NAT.
 	others := slices.DeleteFunc(slices.Clone(cfg.Endpoints), func(addr string) bool { return slices.Contains(members.Endpoints, addr) })
 	if len(others) < len(cfg.Endpoints) {
@@ -145,10 +147,14 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 // replaces the login of another cluster or principal, whose token may exist nowhere else.
 func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 	holder := func(name string) string {
-		if old, err := a.store.Read(name); err == nil && (old.ClusterID != p.ClusterID || old.Principal != p.Principal) {
-			return describe(old)
+		old, err := a.store.Read(name)
+		if _, absent := os.Lstat(old.Dir); absent != nil || errors.Is(err, profile.ErrMissing) || err == nil && sameLogin(old, *p) {
+			return "" // Save reports a directory that cannot be entered
 		}
-		return ""
+		if err != nil { // a newer release may have written it
+			return "one that this raftboard cannot read"
+		}
+		return describe(old)
 	}
 	if p.Name = a.g.Profile; p.Name != "" && p.Name != profile.None {
 		switch other := holder(p.Name); {
@@ -160,6 +166,9 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 			return "", &exitcode.Error{Status: exitcode.State, Hint: "add --profile " + p.Name + " to replace it, or --profile with another name",
 				Msg: fmt.Sprintf("%s names the profile %s, which holds another login: %s", profile.Variable, p.Name, other)}
 		}
+	}
+	if p.Name = a.renewed(*p); p.Name != "" {
+		return "", nil
 	}
 	first := p.Cluster
 	if profile.CheckName(first) != nil {
@@ -177,6 +186,22 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 			first, holder(first), p.Name)
 	}
 	return remark, nil
+}
+
+func sameLogin(one, other profile.Profile) bool {
+	return one.ClusterID == other.ClusterID && one.Principal == other.Principal
+}
+
+// renewed names the profile that a new login is the successor of, or "". Among several, the current one comes first.
+func (a *app) renewed(p profile.Profile) string {
+	current, _ := a.store.Current() // what cannot be read is not renewed
+	names, _ := a.store.Names()
+	for _, name := range append([]string{current, cmp.Or(p.Cluster, "default")}, names...) {
+		if old, err := a.store.Read(name); err == nil && sameLogin(old, p) {
+			return name
+		}
+	}
+	return ""
 }
 
 // describe tells the logins of a user apart.

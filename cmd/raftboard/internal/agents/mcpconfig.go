@@ -202,10 +202,11 @@ func (a *app) bridgeCommand(fs *pflag.FlagSet) ([]string, error) {
 	return command, nil
 }
 
-// profileToPin keeps an agent with this cluster when its user switches profiles. A user without profiles needs no pin.
+// profileToPin keeps an agent with this cluster when its user switches profiles, or gives the name to another
+// cluster. A user without profiles needs no pin.
 func (a *app) profileToPin() string {
 	if p := a.g.ProfileInUse(); p != nil {
-		return p.Name
+		return p.Pin()
 	}
 	if names, _ := profile.UserStore().Names(); len(names) > 0 || a.g.Typed("profile") {
 		return profile.None

@@ -26,11 +26,16 @@ func (g *Globals) ConnectionEnv() []string {
 		as, _ = g.WhoAmI() // the connection has checked it
 	}
 	env := append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","), profile.Variable+"="+profile.None)
-	if urls := g.ProfileURLs(); urls != "" && Getenv("RAFTBOARD_URL") == "" {
+		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","), profile.Variable+"="+profile.None, g.pinEnv())
+	if urls := g.ProfileURLs(); urls != "" && Getenv("RAFTBOARD_URL") == "" || g.HasStrayURL() {
 		env = append(env, "RAFTBOARD_URL="+urls)
 	}
 	return env
+}
+
+// HasStrayURL tells whether RAFTBOARD_URL cannot be meant for the profile in use, whose cluster has TLS.
+func (g *Globals) HasStrayURL() bool {
+	return g.login.profile != nil && strings.Contains(strings.ToLower(Getenv("RAFTBOARD_URL")), "http://")
 }
 
 // ProfileURLs are those of the profile, with commas, if the command calls the profile's nodes.
@@ -43,6 +48,9 @@ func (g *Globals) ProfileURLs() string {
 
 // StartGuard starts the process that cleans up if this one is killed.
 func (con *Console) StartGuard() (guard *job.Guard, stop func(), err error) {
+	if con.g.HasStrayURL() {
+		con.Warn("warning: RAFTBOARD_URL has no TLS, so it is not for the cluster of the profile %s, and the command does not get it", con.g.login.profile.Name)
+	}
 	if guard, err = job.StartGuard(con.g.ConnectionEnv()); err != nil {
 		return nil, nil, fmt.Errorf("starting the process that guards the commands: %w", err)
 	}

@@ -94,6 +94,12 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if err := rem.g.checkToken(rem.console); err != nil {
 		return client.Config{}, err
 	}
+	if p := rem.g.login.tokenOwner; p != nil {
+		cfg.Token, cfg.TokenFile = "", ""
+		if cfg.TokenFunc, err = p.FollowToken(); err != nil {
+			return client.Config{}, ProfileError(err)
+		}
+	}
 	if err := cfg.Validate(); err != nil {
 		return client.Config{}, exitcode.Usagef("--endpoints 127.0.0.1:8970", "%v", err)
 	}

@@ -48,7 +48,7 @@ func NewConsole(g *Globals) *Console {
 func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	g := con.g
 	cmd.Flags().Visit(func(f *pflag.Flag) { g.typed[f.Name] = true })
-	if err := cmp.Or(readCommandEnv(cmd), g.refuseStrings()); err != nil {
+	if err := cmp.Or(readCommandEnv(cmd), g.refuseStrings(), g.refuseEmptyChoices()); err != nil {
 		return err
 	}
 	g.given = cmd.Flags().Changed

@@ -25,6 +25,7 @@ const DefaultDataDir = "/var/lib/raftboard"
 func (g *Globals) DeclareDataDir(root *cobra.Command, names ...string) {
 	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
 	shared.StringVar(&g.DataDir, "data-dir", "", "sign in as the node that has this directory, which makes you an operator")
+	g.dataDirFlag = shared.Lookup("data-dir")
 	for _, c := range root.Commands() {
 		if !slices.Contains(names, c.Name()) {
 			continue
@@ -39,7 +40,7 @@ func (g *Globals) DeclareDataDir(root *cobra.Command, names ...string) {
 
 // SignInAsLocalNode is for a command that has found no credential and tries a node's directory. Endpoints that were given stay.
 func (g *Globals) SignInAsLocalNode(dir string) error {
-	g.DataDir, g.typed["endpoints"] = dir, g.flags.Changed("endpoints")
+	g.DataDir, g.typed["endpoints"], g.signedIn = dir, g.flags.Changed("endpoints"), true
 	return g.signInAsNode()
 }
 

@@ -50,6 +50,8 @@ type Globals struct {
 	login    login
 	ownNode  transport.LocalAccess // of --data-dir
 
+	dataDirFlag *pflag.Flag // serve and others have a flag of their own with that name
+
 	given func(flag string) bool // tells whether the running command was given a flag
 }
 

@@ -18,6 +18,8 @@ type login struct {
 	endpoints bool             // the endpoints are the profile's
 	token     bool             // and so is the credential
 	withheld  string           // why a profile, or its token, was not used
+
+	tokenOwner, caOwner *profile.Profile // see owner
 }
 
 // ProfileInUse is nil until SignIn has found one.
@@ -40,15 +42,41 @@ func (rem *Remote) SignIn() error {
 	if err := g.useProfile(); err != nil {
 		return ProfileError(err)
 	}
+	if err := g.findOwners(); err != nil {
+		return err
+	}
 	p := g.login.profile
 	if p == nil {
 		return nil
 	}
+	if err := g.refuseOtherCluster(p); err != nil {
+		return err
+	}
 	if g.login.token && p.Exposed() {
 		rem.console.Warn("warning: other users may be able to read your token; run: chmod 600 %s", hint.Quote(p.TokenFile()))
 	}
+	known := slices.ContainsFunc(g.Endpoints, func(addr string) bool { return slices.Contains(p.Endpoints, addr) })
+	if g.Profile != "" && !known && !g.login.token && g.HasCredential() { // two clusters may share an authority
+		rem.console.WarnOfLoss("warning: this command uses neither the endpoints nor the token of the profile %s, and goes to %s",
+			p.Name, strings.Join(g.Endpoints, ", "))
+	}
 	if winners := g.WinningVariables(); g.Typed("profile") && len(winners) > 0 {
 		rem.console.Warn("warning: %s", Overruled(p.Name, winners))
+	}
+	return nil
+}
+
+// refuseOtherCluster stops a command whose profile and variables mean different clusters, as they may under work, run and lock.
+func (g *Globals) refuseOtherCluster(p *profile.Profile) error {
+	if g.Profile == "" {
+		if err := p.CheckLoginVariable(); err != nil {
+			return exitcode.Usagef("raftboard login switches to that cluster; to stay, add --profile "+p.Name+" or unset RAFTBOARD_LOGIN", "%v", err)
+		}
+		return nil
+	}
+	otherToken := g.login.tokenOwner != nil && g.login.tokenOwner.ClusterID != p.ClusterID
+	if otherToken && !g.Typed("token-file") || p.Foreign(g.TLS.CA) && !g.Typed("cacert") {
+		return exitcode.Usagef(Overruled(p.Name, g.WinningVariables()), "you named the profile %s, but variables lead to another cluster", p.Name)
 	}
 	return nil
 }
@@ -60,12 +88,18 @@ func (g *Globals) useProfile() error {
 		return nil
 	}
 	store := profile.UserStore()
-	name, err := store.Selected(g.Profile)
+	name, err := store.Selected(profile.PinnedName(g.Profile))
+	if !named && g.serverName != "" && g.HasCredential() { // as for a proxy with a public certificate
+		if name != "" {
+			g.login.withheld = "the profile " + name + " was not used, because you gave a credential and a server name; --profile " + name + " uses it too"
+		}
+		return nil
+	}
 	if name == "" {
 		return err
 	}
 	p, err := store.Read(name)
-	if err != nil {
+	if err = cmp.Or(err, p.CheckPin(g.Profile)); err != nil {
 		return err
 	}
 	if !named && hasEndpoints && isLocalTrial(g.Endpoints, p.Endpoints) {
@@ -121,7 +155,10 @@ func Overruled(name string, variables []string) string {
 
 // ProfileError adds the next step to an error of package profile.
 func ProfileError(err error) error {
-	next := "raftboard login saves it again, and --profile none goes without a profile"
+	next := "raftboard login --profile NAME saves it again, and --profile none goes without a profile"
+	if errors.Is(err, profile.ErrReplaced) {
+		next = "log in to the earlier cluster again under that name, or run raftboard mcp config again for the new one"
+	}
 	if errors.Is(err, profile.ErrMissing) {
 		next = "raftboard profile list shows the profiles, and --profile none goes without one"
 	}

@@ -28,7 +28,14 @@ func (g *Globals) Secure() (func() (*tls.Config, error), error) {
 	if err != nil {
 		return nil, exitcode.Usagef(g.certHint(err), "%v", err)
 	}
-	return files.Fresh(g.serverName), nil
+	if g.login.caOwner == nil {
+		return files.Fresh(g.serverName), nil
+	}
+	secure, err := g.login.caOwner.FollowTLS(files.Fresh(g.serverName))
+	if err != nil {
+		return nil, ProfileError(err)
+	}
+	return secure, nil
 }
 
 // certHint says where the name of a missing file comes from, and of another how to look into it.

@@ -8,6 +8,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/profile"
 	"raftboard/transport/certs"
 )
 
@@ -26,10 +27,13 @@ func (g *Globals) signInNote(verb string, err error) string {
 	case g.login.withheld != "" && (unknown || r.GetField() == client.FieldTLS):
 		return g.login.withheld
 	case unknown && g.login.token:
-		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login",
+		return fmt.Sprintf("the token is that of the profile %s; for a new one, an operator runs raftboard invite %s, and you run raftboard login --profile %[1]s",
 			p.Name, p.Principal)
 	case g.login.token && strings.Contains(r.GetMessage(), "unknown authority"):
-		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login with a new string", p.Name)
+		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login --profile %[1]s with a new string",
+			p.Name)
+	case p != nil && !g.login.endpoints && strings.Contains(r.GetMessage(), certs.ErrNoTLS.Error()):
+		return fmt.Sprintf("the profile %s made this command use TLS; for a cluster without it, give --profile none or export RAFTBOARD_PROFILE=none", p.Name)
 	case p != nil && r != nil && !unknown && r.Field != client.FieldTLS && verb == "status":
 		return fmt.Sprintf("this command used the profile %s; on a node's machine, raftboard status --data-dir DIR needs none, and no leader", p.Name)
 	case p != nil && !unknown:
@@ -56,6 +60,17 @@ func (g *Globals) refuseStrings() error {
 			}
 			return exitcode.Usagef(hint, "%s holds a string of raftboard invite, which does not belong there", source)
 		}
+	}
+	return nil
+}
+
+// refuseEmptyChoices keeps the unset variable of a script from meaning the current profile.
+func (g *Globals) refuseEmptyChoices() error {
+	switch {
+	case g.Typed("profile") && profile.PinnedName(g.Profile) == "":
+		return exitcode.Usagef("name a profile of raftboard profile list, or none", "--profile is empty")
+	case g.dataDirFlag != nil && g.dataDirFlag.Changed && g.DataDir == "":
+		return exitcode.Usagef("name the node's directory, or leave --data-dir out", "--data-dir is empty")
 	}
 	return nil
 }

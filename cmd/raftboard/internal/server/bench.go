@@ -86,7 +86,14 @@ func (a *app) bench(ctx context.Context, o bench.Options) error {
 		if err != nil {
 			return cli.Refused(err)
 		}
-		o.As, o.Token, o.TokenFile = cmp.Or(you.ActingFor, you.Principal), a.g.Token, a.g.TokenFile
+		cfg, err := a.remote.ClientConfig()
+		if err == nil && cfg.TokenFunc != nil { // a profile's file may later hold the token of another cluster
+			cfg.Token, err = cfg.TokenFunc()
+		}
+		if err != nil {
+			return err
+		}
+		o.As, o.Token, o.TokenFile = cmp.Or(you.ActingFor, you.Principal), cfg.Token, cfg.TokenFile
 		a.console.Warn("the load goes to %s", strings.Join(o.Endpoints, ", "))
 	}
 	o.Progress = a.console.ShowProgress

@@ -73,7 +73,7 @@ type nodeURLs struct {
 // RAFTBOARD_ENDPOINTS, the inherited URLs belong to another cluster.
 func (a *app) urlsToFind() *nodeURLs {
 	inherited := strings.ReplaceAll(cli.Getenv("RAFTBOARD_ENDPOINTS"), " ", "")
-	if cli.Getenv("RAFTBOARD_URL") != "" && (inherited == "" || inherited == strings.Join(a.g.Endpoints, ",")) {
+	if cli.Getenv("RAFTBOARD_URL") != "" && !a.g.HasStrayURL() && (inherited == "" || inherited == strings.Join(a.g.Endpoints, ",")) {
 		return nil
 	}
 	return &nodeURLs{cluster: a.remote.Conn.Cluster(), list: a.g.ProfileURLs()}

@@ -135,6 +135,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	err = cli.AwaitChild(ctx, running, process)
 	stop()
+	if gone := a.g.CheckLogin(); gone != nil && errors.As(err, &exit) { // the failure is probably not the item's
+		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
+	}
 	switch exited := err == nil || errors.As(err, &exit); {
 	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
 		return a.requireFinish(ctx, f, lease, exit)

@@ -146,7 +146,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	err = b.Work(ctx, opts, func(itemCtx context.Context, lease *client.Lease) (client.Done, error) {
 		guard.WatchLoop(lease.Loop().ID())
 		running, stop := commandContext(itemCtx, aborted, lease, opts.TimeLimit)
-		result, err := a.workOn(running, lease, runner, urls, display)
+		result, err := a.workLoggedIn(func() ([]byte, error) { return a.workOn(running, lease, runner, urls, display) })
 		stop()
 		if opts.LoopPerItem {
 			context.AfterFunc(lease.Context(), func() { guard.ForgetLoop(lease.Loop().ID()) })
@@ -161,6 +161,20 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 		err = context.Canceled
 	}
 	return display.finish(err)
+}
+
+// workLoggedIn stops the worker once its commands have lost their login, because they would fail every item.
+func (a *app) workLoggedIn(work func() ([]byte, error)) (result []byte, err error) {
+	gone := a.g.CheckLogin()
+	if gone == nil {
+		if result, err = work(); err != nil {
+			gone = a.g.CheckLogin()
+		}
+	}
+	if gone != nil {
+		return nil, fmt.Errorf("%w: %w", client.ErrStopWork, gone)
+	}
+	return result, err
 }
 
 // workOn runs the command for one item.

@@ -1,0 +1,28 @@
+"""A later login may give a profile's name, and so its files, to another cluster. Neither may get the other's token."""
+
+import json
+import os
+from pathlib import Path
+
+
+def cluster_of(file: str) -> str | None:
+    """Return the cluster's ID if the file is part of a profile. Ask after reading the file: a login writes the ID first."""
+    if os.path.basename(file) not in ("token", "ca.crt"):
+        return None
+    try:
+        return str(json.loads(Path(file).with_name("profile.json").read_bytes())["cluster_id"])
+    except (OSError, ValueError, LookupError, TypeError, RecursionError):
+        return None
+
+
+def check_cluster(file: str, cluster: str | None) -> None:
+    if cluster is not None and cluster_of(file) != cluster:
+        raise ValueError(f"{file} no longer belongs to this client's cluster: log in to it again, or start anew")
+
+
+def check_pins(file: str) -> None:
+    """`raftboard work` tells its commands which cluster's login the files in their variables must hold."""
+    for pin in os.environ.get("RAFTBOARD_PROFILE_PIN", "").split(","):
+        name, _, cluster = pin.partition("@")
+        if cluster and name == Path(file).parent.name and cluster_of(file) is not None:
+            check_cluster(file, cluster)

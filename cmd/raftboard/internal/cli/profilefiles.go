@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/profile"
+)
+
+// owner is the profile that has this file, or nil. Flags and variables can name a profile's files too, as they do for a child.
+func (g *Globals) owner(file string) *profile.Profile {
+	if p := g.login.profile; p != nil && (file == p.TokenFile() || file == p.CAFile()) {
+		return p
+	}
+	if p, found := profile.Owner(file); found {
+		return &p
+	}
+	return nil
+}
+
+// owners are the profiles whose files the command uses.
+func (g *Globals) owners() (owners []*profile.Profile) {
+	for _, p := range []*profile.Profile{g.login.tokenOwner, g.login.caOwner} {
+		if p != nil && (len(owners) == 0 || owners[0].Dir != p.Dir) {
+			owners = append(owners, p)
+		}
+	}
+	return owners
+}
+
+// findOwners ties the command to the cluster whose login its files hold now. A child is tied to its parent's cluster.
+func (g *Globals) findOwners() error {
+	g.login.tokenOwner, g.login.caOwner = g.owner(g.TokenFile), g.owner(g.TLS.CA)
+	for _, p := range g.owners() {
+		for pin := range strings.SplitSeq(Getenv(profile.PinVariable), ",") {
+			if err := p.CheckPin(pin); err != nil && p != g.login.profile {
+				return exitcode.Usagef("start the command that started this one again", "%v", err)
+			}
+		}
+	}
+	return nil
+}
+
+// pinEnv is the variable that findOwners reads in a child.
+func (g *Globals) pinEnv() string {
+	var pins []string
+	for _, p := range g.owners() {
+		pins = append(pins, p.Pin())
+	}
+	return profile.PinVariable + "=" + strings.Join(pins, ",")
+}
+
+// CheckLogin reports that children can no longer reach the cluster, because a logout or a login has taken their files away.
+// This process keeps its token, and can still give its items back.
+func (g *Globals) CheckLogin() error {
+	for _, p := range g.owners() {
+		if err := p.CheckCluster(); err != nil {
+			return exitcode.Usagef("log in to this command's cluster again, and repeat the command; no attempt was used",
+				"the login that this command began with is gone: %v", err)
+		}
+	}
+	return nil
+}
