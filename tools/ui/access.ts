@@ -27,7 +27,7 @@ async function signIn(page: Page, text: string) {
 }
 
 async function find(page: Page, text: string) {
-  await page.getByLabel("Find").fill(text);
+  await page.getByRole("textbox", { name: "Find" }).fill(text); // a random ID in a button's label may hold "find"
   await page.keyboard.press("Enter");
 }
 
