@@ -66,7 +66,7 @@ raftboard results 'claims/*'`,
 	) {
 		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "set": {"put"}, "delete": {"rm", "remove"},
 			"cancel": {"abort", "kill"}, "retry": {"requeue"}, "edit": {"assign"}, "queue": {"pause", "resume"},
-			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}, "invite": {"join"}}[c.Name()]
+			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}}[c.Name()]
 		root.AddCommand(c)
 	}
 	a.g.DeclareDataDir(root, "invite", "status", "token", "node", "snapshot")

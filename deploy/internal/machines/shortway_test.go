@@ -72,6 +72,7 @@ func TestSixCommandsGiveAClusterThatOutlivesItsFirstNode(t *testing.T) {
 	join := inAnotherTerminal(machines.Blocks(t, machines.DeployPage, "2. Join the other nodes")[0])
 	n.DeployWith(found, join)
 	wantSixCommandsAndAWorkingCluster(t, n)
+	contains(t, n.On("n1").Eventually("raftboard node list"), "n3") // n1 has no login
 
 	workstation := n.On("workstation")
 	wantWhole := func() {

@@ -3,6 +3,7 @@ package toolset
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,7 +40,7 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 	}
 	b, overview := a.board(), in.Status == "" && in.After == ""
 	queue, _, err := b.Queue(ctx, cmp.Or(in.Pattern, "**"), client.ReadOptions{})
-	if in.Pattern == "" && client.CodeOf(err) == boardpb.Code_CODE_FORBIDDEN {
+	if in.Pattern == "" && limitedToKeys(err) {
 		return nil, badInput("you cannot read all of this board, so pattern must name the items that you work on")
 	}
 	if err != nil {
@@ -77,6 +78,12 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 		out = append(out, team...)
 	}
 	return ok("%s", append(out, after...))
+}
+
+// limitedToKeys recognizes the one refusal that a narrower pattern avoids. A credential for other boards has the same code and field.
+func limitedToKeys(err error) bool {
+	e, is := errors.AsType[*client.Error](err)
+	return is && e.Result.Code == boardpb.Code_CODE_FORBIDDEN && e.Result.Field == "scope" && !strings.Contains(e.Result.Message, "does not reach board ")
 }
 
 func describeCounts(queue *wirepb.QueueAnswer) string {

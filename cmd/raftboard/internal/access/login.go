@@ -182,8 +182,8 @@ func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
 		}
 	}
 	if p.Name != first {
-		remark = fmt.Sprintf("note: the profile %s keeps its login (%s), so this one is called %s; --profile %[1]s would replace it",
-			first, holder(first), p.Name)
+		remark = fmt.Sprintf("note: the profile %s keeps its login (%s), so this one is called %s; --profile %[1]s would replace it. "+
+			"Agents that were set up with %[1]s keep using it; to move one, run raftboard mcp config again", first, holder(first), p.Name)
 	}
 	return remark, nil
 }

@@ -71,7 +71,7 @@ func refused(err error) error {
 }
 
 func profileObject(p profile.Profile, current bool) render.Object {
-	return render.Obj("name", p.Name, "current", current, "cluster", p.Cluster, "principal", p.Principal,
+	return render.Obj("name", p.Name, "current", current, "cluster", p.Cluster, "cluster_id", p.ClusterID, "principal", p.Principal,
 		"endpoints", append([]string{}, p.Endpoints...), "urls", append([]string{}, p.URLs...), "cacert", p.CAFile(), "token_file", p.TokenFile())
 }
 
@@ -94,7 +94,7 @@ func (a *app) list(context.Context, []string) error {
 			a.console.Warn("warning: %v", err)
 		}
 		view.Lines = append(view.Lines, object)
-		view.Table.Row(name, map[bool]string{true: "yes"}[name == current], p.Cluster, p.Principal, strings.Join(p.Endpoints, ","))
+		view.Table.Row(name, map[bool]string{true: "yes"}[name == current], cmp.Or(p.Cluster, p.ClusterID), p.Principal, strings.Join(p.Endpoints, ","))
 	}
 	view.Object = render.Obj("profiles", view.Lines)
 	if len(names) == 0 {
@@ -133,7 +133,7 @@ func (a *app) show(_ context.Context, args []string) error {
 	object := profileObject(p, name == current)
 	object.Add("credential", id)
 	table := &render.Table{Columns: render.Cols("SETTING", "VALUE")}
-	for _, row := range [][2]string{{"name", name}, {"cluster", p.Cluster}, {"principal", p.Principal}, {"credential", id},
+	for _, row := range [][2]string{{"name", name}, {"cluster", cmp.Or(p.Cluster, p.ClusterID)}, {"principal", p.Principal}, {"credential", id},
 		{"endpoints", strings.Join(p.Endpoints, ",")}, {"urls", strings.Join(p.URLs, ",")}, {"cacert", p.CAFile()}, {"token_file", p.TokenFile()}} {
 		table.Row(row[0], row[1])
 	}

@@ -42,12 +42,12 @@ the board's tools without asking, except in Claude Code, which needs --allowedTo
 		Example: `raftboard mcp config claude-code --as scout --merge
 raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 		Args: cobra.ExactArgs(1),
-		Run: func(_ context.Context, args []string) error {
+		Run: func(ctx context.Context, args []string) error {
 			i := slices.Index(hosts, args[0])
 			if i < 0 {
 				return exitcode.Usagef(a.console.Hint("{mcp-config claude-code}"), "%q is none of %s", args[0], strings.Join(hosts, ", "))
 			}
-			return a.printMCPConfig(mcpconfig.Hosts()[i], o, c.Flags())
+			return a.printMCPConfig(ctx, mcpconfig.Hosts()[i], o, c.Flags())
 		}})
 	c.ValidArgs = hosts
 	o.declare(c.Flags())
@@ -58,7 +58,7 @@ raftboard mcp config codex --url http://127.0.0.1:8972 --agent scout`,
 	return c
 }
 
-func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.FlagSet) error {
+func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConfigOptions, fs *pflag.FlagSet) error {
 	err := o.check(fs)
 	if err == nil && a.g.As != "" {
 		_, err = a.g.WhoAmI()
@@ -81,6 +81,9 @@ func (a *app) printMCPConfig(host mcpconfig.Host, o mcpConfigOptions, fs *pflag.
 	default:
 		o.agent = cmp.Or(o.agent, a.g.AsName(), host.Name)
 		server, err = a.httpServer(o)
+	}
+	if err == nil {
+		err = a.checkLoginMayActAs(ctx, o)
 	}
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func (rem *Remote) SignIn() error {
 	}
 	p := g.login.profile
 	if p == nil {
-		return nil
+		return rem.tryLocalNode()
 	}
 	if err := g.refuseOtherCluster(p); err != nil {
 		return err

@@ -48,10 +48,10 @@ func (rep Reporter) Report(ctx context.Context, err error) error {
 	if data := conflictData(err); data != "" {
 		_, _ = fmt.Fprintln(w, "it now holds: "+data)
 	}
-	if advice != "" && !rep.Console.g.Quiet {
+	if advice != "" && !rep.Console.g.Quiet && !rep.Console.g.loginRefused(err) {
 		_, _ = fmt.Fprintln(w, "hint: "+invite.Redact(advice))
 	}
-	if note := rep.Console.g.signInNote(verbOf(rep.Console.Command), err); note != "" {
+	if note := rep.Remote.signInNote(err); note != "" {
 		rep.Console.Warn("note: %s", note)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && StatusLine(e.Result) != "" {

@@ -14,7 +14,8 @@ import (
 
 // signInNote says where the addresses and the credential came from, after a failure that may be theirs. The hints
 // of nodes and of the client know nothing of profiles.
-func (g *Globals) signInNote(verb string, err error) string {
+func (rem *Remote) signInNote(err error) string {
+	g, verb := rem.g, verbOf(rem.console.Command)
 	var r *boardpb.Result
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
 		r = e.Result
@@ -39,9 +40,21 @@ func (g *Globals) signInNote(verb string, err error) string {
 	case p != nil && !unknown:
 		return fmt.Sprintf("this command used the profile %s; raftboard profile show prints it, and --profile none goes without it", p.Name)
 	case !g.HasCredential() && (unknown || strings.Contains(r.GetMessage(), certs.ErrNeedsTLS.Error())):
-		return "the short way in is raftboard login, with the string that an operator gets from raftboard invite NAME"
+		note := "the short way in is raftboard login, with the string that an operator gets from raftboard invite NAME"
+		if rem.takesDataDir() {
+			note += "; on a node's machine, --data-dir DIR needs no login"
+		}
+		return note
+	case rem.takesDataDir() && !g.flags.Changed("endpoints") && errors.As(err, new(unreachable)):
+		return "for a secured cluster, run raftboard login first, or on a node's machine add --data-dir DIR"
 	}
 	return ""
+}
+
+// loginRefused tells that the nodes refused the profile's token. Their hint names a bare token, where signInNote names a new login.
+func (g *Globals) loginRefused(err error) bool {
+	e, is := errors.AsType[*exitcode.Refused](err)
+	return is && g.login.token && e.Result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
 }
 
 // unreachable marks the error of a command that found no node to connect to.

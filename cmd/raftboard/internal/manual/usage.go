@@ -28,6 +28,12 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 	if !cmd.HasParent() && (slices.Contains(args, "namespace") || slices.Contains(args, "namespaces")) {
 		return "raftboard board settings --help shows how to add a namespace"
 	}
+	if !cmd.HasParent() && slices.Contains(args, "init") {
+		return "raftboard serve --init founds a cluster"
+	}
+	if !cmd.HasParent() && slices.Contains(args, "join") {
+		return "raftboard serve --join STRING joins a cluster; raftboard invite --node prints the string on one of its nodes"
+	}
 	for distance := 1; distance <= 2; distance++ { // the nearest first
 		cmd.SuggestionsMinimumDistance = distance
 		for _, arg := range args {

@@ -86,7 +86,7 @@ func (f *serveFlags) sayNextStep(*transport.Server) {
 		flag = " --data-dir " + hint.Quote(f.cfg.DataDir)
 	}
 	f.cfg.Logger.Info("this is a new cluster; on this machine, invite its nodes and its people",
-		"nodes", "raftboard invite --node"+flag, "people", "raftboard invite NAME --role operator"+flag)
+		"nodes", "raftboard invite --node"+flag, "people", "raftboard invite NAME --role operator,supervisor,orchestrator"+flag)
 }
 
 // readJoinString takes a string out of --join, which also takes addresses. A node that has joined needs none, so its file may be gone.

@@ -1,0 +1,38 @@
+package agents
+
+import (
+	"context"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
+)
+
+// nameCheckWithin is short, because a configuration can also be written while the cluster is down.
+const nameCheckWithin = 5 * time.Second
+
+// checkLoginMayActAs asks the cluster whether the profile's token may use the name of --as. If it may not, every tool would
+// answer forbidden. A host that calls --url may get another token, so that case gets only a warning.
+func (a *app) checkLoginMayActAs(ctx context.Context, o mcpConfigOptions) error {
+	p, name := a.g.ProfileInUse(), a.g.AsName()
+	if p == nil || a.g.TokenFile != p.TokenFile() || name == "" || name == p.Principal || o.hook && o.url == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, nameCheckWithin)
+	defer cancel()
+	cluster, err := a.remote.Cluster(ctx)
+	if err == nil {
+		_, err = cluster.WhoAmI(ctx)
+	}
+	if client.CodeOf(err) == boardpb.Code_CODE_FORBIDDEN && o.url == "" {
+		return &exitcode.Error{Status: exitcode.Forbidden,
+			Msg:  "the profile " + p.Name + " is logged in as " + p.Principal + ", who may not act as " + a.g.As + ", so every tool would be refused",
+			Hint: "leave out --as and RAFTBOARD_AS, or log in with the string of raftboard invite " + name}
+	}
+	if err != nil {
+		a.console.Warn("warning: the profile %s is logged in as %s; unless that is an operator, its token cannot act as %s, so leave out --as",
+			p.Name, p.Principal, name)
+	}
+	return nil
+}
