@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def cluster_of(file: str) -> str | None:
-    """Return the cluster's ID if the file is part of a profile. Ask after reading the file: a login writes the ID first."""
+    """Return the cluster's ID if the file is in a profile. Ask after reading the file: a login writes the ID first."""
     if os.path.basename(file) not in ("token", "ca.crt"):
         return None
     try:
