@@ -5,6 +5,7 @@
 //
 //	grpcapi, httpport              the ports: they turn requests into calls, and answers into their own form
 //	service, watch, monitor, peer  commands and reads; event streams; status and probes; the other nodes
+//	enroll, backups                a node's own certificates, and how it joins; its scheduled backups
 //	auth, query                    who a caller is; the answer to a read, from one View
 //	member, wire                   this node's place in the cluster; connections and TLS
 //	limits                         bounds and admission

@@ -74,3 +74,17 @@ func TestMessagesKeepNoSecret(t *testing.T) {
 		t.Errorf("printing an invitation shows its token: %s", printed)
 	}
 }
+
+func FuzzParse(f *testing.F) {
+	f.Add(sample(invite.Join).Encode())
+	f.Add("raftboard serve --join <rbjoin_AQ>.")
+	f.Fuzz(func(t *testing.T, text string) {
+		in, err := invite.Parse(text, invite.Join)
+		if err != nil {
+			return
+		}
+		if again, err := invite.Parse(in.Encode(), invite.Join); err != nil || !reflect.DeepEqual(again, in) {
+			t.Errorf("%q is read as %#v, and its own string as %#v, %v", text, in, again, err)
+		}
+	})
+}
