@@ -47,7 +47,7 @@ export function accessTests() {
     await see(admin, "founded with raftboard serve --init");
     await tabTo(admin, "Invite a person or worker");
     await admin.waitForSelector("dialog input:focus");
-    await admin.keyboard.type("erin\n");
+    await admin.keyboard.type("ella\n");
     await see(admin, "No role is chosen");
     for (const key of ["Tab", "Space"]) await admin.keyboard.press(key); // ticks the first role, observer
     await admin.getByLabel("Boards", { exact: true }).fill(",");
@@ -64,7 +64,7 @@ export function accessTests() {
     await button(admin, "Copy only the string").click();
     await see(admin, "Copy the command");
     const string = await eventually(async () => /^rblogin_\S+$/.exec(await clipboard(admin))?.[0] ?? assert.fail());
-    assert.match(await eventually(() => shell(`${command}\nraftboard token whoami`)), /erin \(observer\).*research/);
+    assert.match(await eventually(() => shell(`${command}\nraftboard token whoami`)), /ella \(observer\).*research/);
     await admin.keyboard.press("Escape");
     await admin.waitForSelector("dialog", { state: "detached" });
     assert.ok(!(await admin.content()).includes(string));
@@ -90,16 +90,16 @@ export function accessTests() {
       await find(admin, pasted.slice(-42));
       await see(admin, "Nothing matches");
       await find(admin, pasted);
-      await see(row(admin, "erin"), /in (11h 5\dm|12h 0m)/);
+      await see(row(admin, "ella"), /in (11h 5\dm|12h 0m)/);
       assert.ok(admin.url().endsWith(`text=${id}`));
     }
     for (const part of [string.slice(50, 90), secret]) assert.ok(!(await traces(admin)).includes(part));
-    await button(admin, `Revoke ${id} of erin`).click();
+    await button(admin, `Revoke ${id} of ella`).click();
     assert.doesNotMatch(await admin.innerText("dialog"), /signed in with/);
-    await confirm(admin, `Revoked the token ${id} of erin`);
+    await confirm(admin, `Revoked the token ${id} of ella`);
     await see(guest, "The node refused your token");
     await follow(admin, "Also show 1 that ended");
-    await see(row(admin, "erin"), "revoked by alice");
+    await see(row(admin, "ella"), "revoked by alice");
   });
 
   test("a long list of tokens has pages, shows names as text, and warns before you revoke your own", async (t) => {
@@ -109,7 +109,7 @@ export function accessTests() {
     while (names.length) await Promise.all(names.splice(0, 26).map((principal) => api("tokens", { principal })));
     await api("tokens", { principal: "brief", ttl_ms: 1 });
     await api("tokens", { principal: "marked", certificate: markup });
-    const own = await createToken("frank", "--role operator");
+    const own = await createToken("fern", "--role operator");
     const page = await open(t, "research/access", "", PHONE);
     await signIn(page, own);
     await see(row(page, "marked"), markup.replace("\u202e", "\\u{202e}"));
@@ -124,17 +124,17 @@ export function accessTests() {
     assert.deepEqual([first.length, new Set([...first, ...(await shown())]).size], [50, Math.min(count, 100)]);
     await go(page, "research/access?state=expired");
     await see(page, "brief");
-    await go(page, "research/access?text=frank");
-    await page.getByRole("button", { name: /^Revoke \w+ of frank/ }).click();
+    await go(page, "research/access?text=fern");
+    await page.getByRole("button", { name: /^Revoke \w+ of fern/ }).click();
     await see(page, "You are signed in with this token");
     await audit(page, "revoke-own");
     await confirm(page, "Sign in to raftboard");
     assert.equal(await page.evaluate(() => sessionStorage.length), 0);
 
-    await signIn(page, await createToken("grace", "--role operator --boards research"));
+    await signIn(page, await createToken("gwen", "--role operator --boards research"));
     await see(page, "so it cannot invite or revoke");
-    await find(page, "grace");
-    await see(row(page, "grace"), "you");
+    await find(page, "gwen");
+    await see(row(page, "gwen"), "you");
     assert.equal(await page.getByRole("button", { name: /^(Invite|Revoke)/ }).count(), 0);
   });
 
