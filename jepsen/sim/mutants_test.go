@@ -142,8 +142,8 @@ var workMutants = []struct {
 	}},
 	{"done too late", "Q6", func(h *history.History) { h.Run.Bound = -time.Hour }},
 	{"the feed resumes one late", "F3", func(h *history.History) {
-		at := eventAt(h, "watcher-1", 40)
-		h.Feed = slices.Delete(h.Feed, at, at+1)
+		rev := h.Feed[eventAt(h, "watcher-1", 40)].Event.Rev // all of it: half a commit is another fault
+		h.Feed = slices.DeleteFunc(h.Feed, func(w history.Told) bool { return w.Watcher == "watcher-1" && w.Event.GetRev() == rev })
 	}},
 	{"the feed resumes one early", "F2", func(h *history.History) {
 		at := eventAt(h, "watcher-2", 40)
