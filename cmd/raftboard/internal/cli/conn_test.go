@@ -16,7 +16,7 @@ func TestOnlyLeaderWaitExtendsTheWaitForALeader(t *testing.T) {
 		"--leader-wait 1s": {time.Second, 10 * time.Second},
 		"--leader-wait 1m": {time.Minute, time.Minute},
 	} {
-		remote, flags := Remote{g: &Globals{}}, pflag.NewFlagSet("", pflag.ContinueOnError)
+		remote, flags := Remote{g: &Globals{}, console: &Console{}}, pflag.NewFlagSet("", pflag.ContinueOnError)
 		remote.g.Declare(flags)
 		if err := flags.Parse(strings.Fields("--as ann --profile none " + args)); err != nil {
 			t.Fatal(err)
