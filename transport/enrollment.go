@@ -120,7 +120,7 @@ func (s *Server) enroll(ctx context.Context) error {
 		record = enroll.Record{Founder: true}
 		err = store.Found(record)
 	default:
-		err = &node.DirError{Dir: cfg.DataDir, What: "its first start was cut short", Hint: "start it with --init or the join string again"}
+		err = &node.DirError{Dir: cfg.DataDir, What: "its first start was cut short", Hint: "start it again with --init, --join STRING or --join-file FILE"}
 	}
 	if err != nil {
 		return err

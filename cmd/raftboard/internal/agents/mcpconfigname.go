@@ -2,15 +2,11 @@ package agents
 
 import (
 	"context"
-	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
 )
-
-// nameCheckWithin is short, because a configuration can also be written while the cluster is down.
-const nameCheckWithin = 5 * time.Second
 
 // checkLoginMayActAs asks the cluster whether the profile's token may use the name of --as. If it may not, every tool would
 // answer forbidden. A host that calls --url may get another token, so that case gets only a warning.
@@ -19,7 +15,7 @@ func (a *app) checkLoginMayActAs(ctx context.Context, o mcpConfigOptions) error 
 	if p == nil || a.g.TokenFile != p.TokenFile() || name == "" || name == p.Principal || o.hook && o.url == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, nameCheckWithin)
+	ctx, cancel := context.WithTimeout(ctx, a.g.Timeout)
 	defer cancel()
 	cluster, err := a.remote.Cluster(ctx)
 	if err == nil {

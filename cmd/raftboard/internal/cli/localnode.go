@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"os"
+	"time"
 
 	"raftboard/transport"
 )
@@ -16,35 +17,35 @@ func (rem *Remote) takesDataDir() bool {
 	return command != nil && rem.g.dataDirFlag != nil && command.Flag("data-dir") == rem.g.dataDirFlag
 }
 
-// tryLocalNode signs in as the node of this machine if nothing says where to go. It takes no command away from raftboard dev:
-// the node must be running, and either have the default address or be named by RAFTBOARD_DATA_DIR.
+// tryLocalNode signs in as the node of this machine if nothing says where to go.
+// The node must be running, and either have the default address or be named by RAFTBOARD_DATA_DIR.
 func (rem *Remote) tryLocalNode() error {
 	g := rem.g
 	// invite has its own rules, which wait for the node. A restore must never replace the boards of a cluster that nobody named.
 	if verb := verbOf(rem.console.Command); !rem.takesDataDir() || verb == "invite" || verb == "snapshot restore" {
 		return nil
 	}
-	if g.flags.Changed("endpoints") || g.HasCredential() || g.Profile+g.TLS.CA+g.serverName != "" {
+	if g.flags.Changed("endpoints") || g.HasCredential() || g.Profile+g.TLS.CA+g.serverName+Getenv("RAFTBOARD_LOGIN") != "" {
 		return nil
 	}
 	named := Getenv("RAFTBOARD_DATA_DIR")
 	dir := cmp.Or(named, DefaultDataDir)
-	if node, err := transport.ReadLocalAccess(dir); err == nil && (named != "" || node.Endpoint == g.Endpoints[0]) && isRunning(node) {
-		rem.console.Warn("note: you have no login, so this command signs in as the node of %s", dir)
+	if node, err := transport.ReadLocalAccess(dir); err == nil && (named != "" || node.Endpoint == g.Endpoints[0]) && isRunning(node, g.Timeout) {
+		rem.console.WarnOfLoss("note: you have no login, so this command signs in as the node of %s", dir)
 		return g.SignInAsLocalNode(dir)
 	}
 	return nil
 }
 
 // isRunning checks the certificate, because another program may have taken the port of a stopped node.
-func isRunning(node transport.LocalAccess) bool {
+func isRunning(node transport.LocalAccess, within time.Duration) bool {
 	bundle, err := os.ReadFile(node.TLS.CA)
 	if err != nil {
 		return false
 	}
 	authorities := x509.NewCertPool()
 	authorities.AppendCertsFromPEM(bundle)
-	ctx, cancel := context.WithTimeout(context.Background(), connectWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	dialer := tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: authorities, ServerName: node.ServerName, NextProtos: []string{"h2"}}}
 	conn, err := dialer.DialContext(ctx, "tcp", node.Endpoint)

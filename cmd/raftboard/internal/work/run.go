@@ -135,7 +135,8 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	err = cli.AwaitChild(ctx, running, process)
 	stop()
-	if gone := a.g.CheckLogin(); gone != nil && errors.As(err, &exit) { // the failure is probably not the item's
+	// Without the login, a failure is probably not the item's.
+	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || err == nil && f.requireFinish && !endedItself(ctx, lease)) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
 	}
 	switch exited := err == nil || errors.As(err, &exit); {
