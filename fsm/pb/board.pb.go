@@ -1654,6 +1654,7 @@ type Command struct {
 	//	*Command_WaitCancel
 	//	*Command_Enqueue
 	//	*Command_Purge
+	//	*Command_WorkBatch
 	//	*Command_PhaseDefine
 	//	*Command_PhaseLock
 	//	*Command_PhaseRenew
@@ -2161,6 +2162,15 @@ func (x *Command) GetPurge() *Purge {
 	return nil
 }
 
+func (x *Command) GetWorkBatch() *WorkBatch {
+	if x != nil {
+		if x, ok := x.Op.(*Command_WorkBatch); ok {
+			return x.WorkBatch
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPhaseDefine() *PhaseDefine {
 	if x != nil {
 		if x, ok := x.Op.(*Command_PhaseDefine); ok {
@@ -2644,6 +2654,10 @@ type Command_Purge struct {
 	Purge *Purge `protobuf:"bytes,71,opt,name=purge,proto3,oneof"`
 }
 
+type Command_WorkBatch struct {
+	WorkBatch *WorkBatch `protobuf:"bytes,72,opt,name=work_batch,json=workBatch,proto3,oneof"`
+}
+
 type Command_PhaseDefine struct {
 	// phases
 	PhaseDefine *PhaseDefine `protobuf:"bytes,80,opt,name=phase_define,json=phaseDefine,proto3,oneof"`
@@ -2868,6 +2882,8 @@ func (*Command_WaitCancel) isCommand_Op() {}
 func (*Command_Enqueue) isCommand_Op() {}
 
 func (*Command_Purge) isCommand_Op() {}
+
+func (*Command_WorkBatch) isCommand_Op() {}
 
 func (*Command_PhaseDefine) isCommand_Op() {}
 
@@ -5908,6 +5924,174 @@ func (x *Fail) GetPark() bool {
 	return false
 }
 
+// Finishes and claims several items in one log entry (feature level 3). The steps run in order, each as if it
+// were a command of its own, and a refused step leaves the others standing. Result.results[i] answers steps[i].
+type WorkBatch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Steps         []*WorkStep            `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"` // 1 to 256
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkBatch) Reset() {
+	*x = WorkBatch{}
+	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkBatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkBatch) ProtoMessage() {}
+
+func (x *WorkBatch) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkBatch.ProtoReflect.Descriptor instead.
+func (*WorkBatch) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *WorkBatch) GetSteps() []*WorkStep {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+type WorkStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Loop  string                 `protobuf:"bytes,1,opt,name=loop,proto3" json:"loop,omitempty"` // another loop of the caller that holds or claims the item; "": the command's
+	// Types that are valid to be assigned to Op:
+	//
+	//	*WorkStep_Complete
+	//	*WorkStep_Fail
+	//	*WorkStep_Release
+	//	*WorkStep_ClaimNext
+	Op            isWorkStep_Op `protobuf_oneof:"op"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkStep) Reset() {
+	*x = WorkStep{}
+	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkStep) ProtoMessage() {}
+
+func (x *WorkStep) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkStep.ProtoReflect.Descriptor instead.
+func (*WorkStep) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *WorkStep) GetLoop() string {
+	if x != nil {
+		return x.Loop
+	}
+	return ""
+}
+
+func (x *WorkStep) GetOp() isWorkStep_Op {
+	if x != nil {
+		return x.Op
+	}
+	return nil
+}
+
+func (x *WorkStep) GetComplete() *Complete {
+	if x != nil {
+		if x, ok := x.Op.(*WorkStep_Complete); ok {
+			return x.Complete
+		}
+	}
+	return nil
+}
+
+func (x *WorkStep) GetFail() *Fail {
+	if x != nil {
+		if x, ok := x.Op.(*WorkStep_Fail); ok {
+			return x.Fail
+		}
+	}
+	return nil
+}
+
+func (x *WorkStep) GetRelease() *Release {
+	if x != nil {
+		if x, ok := x.Op.(*WorkStep_Release); ok {
+			return x.Release
+		}
+	}
+	return nil
+}
+
+func (x *WorkStep) GetClaimNext() *ClaimNext {
+	if x != nil {
+		if x, ok := x.Op.(*WorkStep_ClaimNext); ok {
+			return x.ClaimNext
+		}
+	}
+	return nil
+}
+
+type isWorkStep_Op interface {
+	isWorkStep_Op()
+}
+
+type WorkStep_Complete struct {
+	Complete *Complete `protobuf:"bytes,2,opt,name=complete,proto3,oneof"`
+}
+
+type WorkStep_Fail struct {
+	Fail *Fail `protobuf:"bytes,3,opt,name=fail,proto3,oneof"`
+}
+
+type WorkStep_Release struct {
+	Release *Release `protobuf:"bytes,4,opt,name=release,proto3,oneof"`
+}
+
+type WorkStep_ClaimNext struct {
+	ClaimNext *ClaimNext `protobuf:"bytes,5,opt,name=claim_next,json=claimNext,proto3,oneof"` // it does not wait
+}
+
+func (*WorkStep_Complete) isWorkStep_Op() {}
+
+func (*WorkStep_Fail) isWorkStep_Op() {}
+
+func (*WorkStep_Release) isWorkStep_Op() {}
+
+func (*WorkStep_ClaimNext) isWorkStep_Op() {}
+
 // With if_generation, these three are refused as wrong_state if the item has another one (feature level 2).
 type Reopen struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5919,7 +6103,7 @@ type Reopen struct {
 
 func (x *Reopen) Reset() {
 	*x = Reopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5931,7 +6115,7 @@ func (x *Reopen) String() string {
 func (*Reopen) ProtoMessage() {}
 
 func (x *Reopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[47]
+	mi := &file_fsm_pb_board_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5944,7 +6128,7 @@ func (x *Reopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reopen.ProtoReflect.Descriptor instead.
 func (*Reopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{47}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Reopen) GetKey() string {
@@ -5972,7 +6156,7 @@ type ForceRelease struct {
 
 func (x *ForceRelease) Reset() {
 	*x = ForceRelease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5984,7 +6168,7 @@ func (x *ForceRelease) String() string {
 func (*ForceRelease) ProtoMessage() {}
 
 func (x *ForceRelease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[48]
+	mi := &file_fsm_pb_board_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5997,7 +6181,7 @@ func (x *ForceRelease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRelease.ProtoReflect.Descriptor instead.
 func (*ForceRelease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{48}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ForceRelease) GetKey() string {
@@ -6032,7 +6216,7 @@ type Unpark struct {
 
 func (x *Unpark) Reset() {
 	*x = Unpark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6044,7 +6228,7 @@ func (x *Unpark) String() string {
 func (*Unpark) ProtoMessage() {}
 
 func (x *Unpark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[49]
+	mi := &file_fsm_pb_board_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6057,7 +6241,7 @@ func (x *Unpark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpark.ProtoReflect.Descriptor instead.
 func (*Unpark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{49}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Unpark) GetKey() string {
@@ -6095,7 +6279,7 @@ type Enqueue struct {
 
 func (x *Enqueue) Reset() {
 	*x = Enqueue{}
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6107,7 +6291,7 @@ func (x *Enqueue) String() string {
 func (*Enqueue) ProtoMessage() {}
 
 func (x *Enqueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[50]
+	mi := &file_fsm_pb_board_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6120,7 +6304,7 @@ func (x *Enqueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enqueue.ProtoReflect.Descriptor instead.
 func (*Enqueue) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{50}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Enqueue) GetItems() []*Item {
@@ -6172,7 +6356,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6184,7 +6368,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[51]
+	mi := &file_fsm_pb_board_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6197,7 +6381,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{51}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Item) GetKey() string {
@@ -6295,7 +6479,7 @@ type Backlog struct {
 
 func (x *Backlog) Reset() {
 	*x = Backlog{}
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6307,7 +6491,7 @@ func (x *Backlog) String() string {
 func (*Backlog) ProtoMessage() {}
 
 func (x *Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[52]
+	mi := &file_fsm_pb_board_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6320,7 +6504,7 @@ func (x *Backlog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backlog.ProtoReflect.Descriptor instead.
 func (*Backlog) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{52}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Backlog) GetId() string {
@@ -6382,7 +6566,7 @@ type Purge struct {
 
 func (x *Purge) Reset() {
 	*x = Purge{}
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6394,7 +6578,7 @@ func (x *Purge) String() string {
 func (*Purge) ProtoMessage() {}
 
 func (x *Purge) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[53]
+	mi := &file_fsm_pb_board_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6407,7 +6591,7 @@ func (x *Purge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Purge.ProtoReflect.Descriptor instead.
 func (*Purge) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{53}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Purge) GetPattern() string {
@@ -6476,7 +6660,7 @@ type Selection struct {
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6488,7 +6672,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[54]
+	mi := &file_fsm_pb_board_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6501,7 +6685,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{54}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Selection) GetPattern() string {
@@ -6558,7 +6742,7 @@ type CancelItems struct {
 
 func (x *CancelItems) Reset() {
 	*x = CancelItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6570,7 +6754,7 @@ func (x *CancelItems) String() string {
 func (*CancelItems) ProtoMessage() {}
 
 func (x *CancelItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[55]
+	mi := &file_fsm_pb_board_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6583,7 +6767,7 @@ func (x *CancelItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelItems.ProtoReflect.Descriptor instead.
 func (*CancelItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{55}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CancelItems) GetItems() *Selection {
@@ -6619,7 +6803,7 @@ type RetryItems struct {
 
 func (x *RetryItems) Reset() {
 	*x = RetryItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6631,7 +6815,7 @@ func (x *RetryItems) String() string {
 func (*RetryItems) ProtoMessage() {}
 
 func (x *RetryItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[56]
+	mi := &file_fsm_pb_board_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6644,7 +6828,7 @@ func (x *RetryItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryItems.ProtoReflect.Descriptor instead.
 func (*RetryItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{56}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RetryItems) GetItems() *Selection {
@@ -6679,7 +6863,7 @@ type EditItems struct {
 
 func (x *EditItems) Reset() {
 	*x = EditItems{}
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +6875,7 @@ func (x *EditItems) String() string {
 func (*EditItems) ProtoMessage() {}
 
 func (x *EditItems) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[57]
+	mi := &file_fsm_pb_board_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +6888,7 @@ func (x *EditItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditItems.ProtoReflect.Descriptor instead.
 func (*EditItems) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{57}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *EditItems) GetItems() *Selection {
@@ -6772,7 +6956,7 @@ type KeyList struct {
 
 func (x *KeyList) Reset() {
 	*x = KeyList{}
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6784,7 +6968,7 @@ func (x *KeyList) String() string {
 func (*KeyList) ProtoMessage() {}
 
 func (x *KeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[58]
+	mi := &file_fsm_pb_board_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6797,7 +6981,7 @@ func (x *KeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyList.ProtoReflect.Descriptor instead.
 func (*KeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{58}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KeyList) GetKeys() []string {
@@ -6823,7 +7007,7 @@ type QueueSet struct {
 
 func (x *QueueSet) Reset() {
 	*x = QueueSet{}
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6835,7 +7019,7 @@ func (x *QueueSet) String() string {
 func (*QueueSet) ProtoMessage() {}
 
 func (x *QueueSet) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[59]
+	mi := &file_fsm_pb_board_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6848,7 +7032,7 @@ func (x *QueueSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
 func (*QueueSet) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{59}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *QueueSet) GetPattern() string {
@@ -6904,7 +7088,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6916,7 +7100,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[60]
+	mi := &file_fsm_pb_board_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6929,7 +7113,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{60}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Rate) GetCount() uint32 {
@@ -6965,7 +7149,7 @@ type QueueRule struct {
 
 func (x *QueueRule) Reset() {
 	*x = QueueRule{}
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6977,7 +7161,7 @@ func (x *QueueRule) String() string {
 func (*QueueRule) ProtoMessage() {}
 
 func (x *QueueRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[61]
+	mi := &file_fsm_pb_board_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6990,7 +7174,7 @@ func (x *QueueRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueRule.ProtoReflect.Descriptor instead.
 func (*QueueRule) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{61}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *QueueRule) GetPattern() string {
@@ -7074,7 +7258,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7086,7 +7270,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[62]
+	mi := &file_fsm_pb_board_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7099,7 +7283,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{62}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Grants) GetTMs() int64 {
@@ -7130,7 +7314,7 @@ type Retried struct {
 
 func (x *Retried) Reset() {
 	*x = Retried{}
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7142,7 +7326,7 @@ func (x *Retried) String() string {
 func (*Retried) ProtoMessage() {}
 
 func (x *Retried) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[63]
+	mi := &file_fsm_pb_board_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7155,7 +7339,7 @@ func (x *Retried) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retried.ProtoReflect.Descriptor instead.
 func (*Retried) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{63}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Retried) GetBy() string {
@@ -7210,7 +7394,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7222,7 +7406,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[64]
+	mi := &file_fsm_pb_board_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7235,7 +7419,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{64}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -7280,7 +7464,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7292,7 +7476,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[65]
+	mi := &file_fsm_pb_board_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7305,7 +7489,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{65}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -7349,7 +7533,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7361,7 +7545,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[66]
+	mi := &file_fsm_pb_board_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7374,7 +7558,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{66}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PathLock) GetPath() string {
@@ -7464,7 +7648,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7476,7 +7660,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[67]
+	mi := &file_fsm_pb_board_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7489,7 +7673,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{67}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -7512,7 +7696,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7524,7 +7708,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[68]
+	mi := &file_fsm_pb_board_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7537,7 +7721,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{68}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -7585,7 +7769,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7597,7 +7781,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[69]
+	mi := &file_fsm_pb_board_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7610,7 +7794,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{69}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -7637,7 +7821,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7649,7 +7833,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[70]
+	mi := &file_fsm_pb_board_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7662,7 +7846,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{70}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -7689,7 +7873,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7701,7 +7885,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[71]
+	mi := &file_fsm_pb_board_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7714,7 +7898,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{71}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -7742,7 +7926,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7754,7 +7938,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[72]
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7767,7 +7951,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{72}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -7801,7 +7985,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7813,7 +7997,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[73]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7826,7 +8010,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{73}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -7862,7 +8046,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7874,7 +8058,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7887,7 +8071,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -7965,7 +8149,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7977,7 +8161,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7990,7 +8174,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -8030,7 +8214,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8042,7 +8226,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8055,7 +8239,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -8079,7 +8263,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8091,7 +8275,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8104,7 +8288,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -8162,7 +8346,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8174,7 +8358,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8187,7 +8371,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -8248,7 +8432,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8260,7 +8444,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8273,7 +8457,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Phase) GetId() string {
@@ -8435,7 +8619,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8447,7 +8631,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8460,7 +8644,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -8562,7 +8746,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8574,7 +8758,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8587,7 +8771,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -8750,7 +8934,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8762,7 +8946,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8775,7 +8959,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -8883,7 +9067,7 @@ type BoardSettings struct {
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8895,7 +9079,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8908,7 +9092,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -9032,7 +9216,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9044,7 +9228,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9057,7 +9241,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Entry) GetKey() string {
@@ -9218,7 +9402,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9230,7 +9414,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9243,7 +9427,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -9321,7 +9505,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9333,7 +9517,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9346,7 +9530,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Readers) GetRef() string {
@@ -9386,7 +9570,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9398,7 +9582,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9411,7 +9595,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -9482,7 +9666,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9494,7 +9678,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9507,7 +9691,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -9544,7 +9728,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9556,7 +9740,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9569,7 +9753,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Mark) GetRef() string {
@@ -9618,7 +9802,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9630,7 +9814,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9643,7 +9827,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Previous) GetOwner() string {
@@ -9767,7 +9951,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9779,7 +9963,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9792,7 +9976,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Lease) GetKey() string {
@@ -10141,7 +10325,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10153,7 +10337,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10166,7 +10350,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Ended) GetKey() string {
@@ -10252,7 +10436,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10264,7 +10448,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10277,7 +10461,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Loop) GetId() string {
@@ -10437,7 +10621,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10449,7 +10633,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10462,7 +10646,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -10590,13 +10774,14 @@ type Kept struct {
 	Field         string                 `protobuf:"bytes,16,opt,name=field,proto3" json:"field,omitempty"`                                // which case of a code
 	Got           uint64                 `protobuf:"varint,17,opt,name=got,proto3" json:"got,omitempty"`
 	Failed        uint32                 `protobuf:"varint,18,opt,name=failed,proto3" json:"failed,omitempty"` // which guard or operation of a txn, by flags
+	Steps         []byte                 `protobuf:"bytes,19,opt,name=steps,proto3" json:"steps,omitempty"`    // of a work batch: what each step answered (feature level 3)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10608,7 +10793,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10621,7 +10806,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Kept) GetId() string {
@@ -10743,6 +10928,13 @@ func (x *Kept) GetFailed() uint32 {
 	return 0
 }
 
+func (x *Kept) GetSteps() []byte {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
 // Event is one line of a board's feed. It never carries content.
 type Event struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -10778,7 +10970,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10790,7 +10982,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10803,7 +10995,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -11005,7 +11197,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11017,7 +11209,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11030,7 +11222,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Node) GetId() string {
@@ -11109,7 +11301,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11121,7 +11313,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11134,7 +11326,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -11194,7 +11386,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11206,7 +11398,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11219,7 +11411,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -11339,7 +11531,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11351,7 +11543,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11364,7 +11556,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -11504,7 +11696,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11516,7 +11708,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11529,7 +11721,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Usage) GetPattern() string {
@@ -11599,7 +11791,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11611,7 +11803,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11624,7 +11816,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -11654,7 +11846,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11666,7 +11858,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11679,7 +11871,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -11729,7 +11921,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11741,7 +11933,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11754,7 +11946,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -11902,7 +12094,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11914,7 +12106,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11927,7 +12119,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -12415,7 +12607,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12427,7 +12619,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12440,7 +12632,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -12553,7 +12745,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12565,7 +12757,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12578,7 +12770,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Need) GetKey() string {
@@ -12613,7 +12805,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12625,7 +12817,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12638,7 +12830,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -12676,7 +12868,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12688,7 +12880,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12701,7 +12893,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -12778,7 +12970,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12790,7 +12982,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12803,7 +12995,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BoardHead) GetName() string {
@@ -13032,7 +13224,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13044,7 +13236,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13057,7 +13249,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Execution) GetId() string {
@@ -13122,7 +13314,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13134,7 +13326,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13147,7 +13339,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -13206,7 +13398,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13218,7 +13410,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13231,7 +13423,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -13380,7 +13572,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13392,7 +13584,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13405,7 +13597,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -13447,7 +13639,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13459,7 +13651,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13472,7 +13664,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -13500,7 +13692,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13512,7 +13704,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13525,7 +13717,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -13596,7 +13788,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13608,7 +13800,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13621,7 +13813,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -14173,7 +14365,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14185,7 +14377,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14198,7 +14390,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Job) GetId() uint64 {
@@ -14242,7 +14434,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14254,7 +14446,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14267,7 +14459,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Floor) GetKey() string {
@@ -14302,7 +14494,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14314,7 +14506,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14327,7 +14519,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -14356,7 +14548,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14368,7 +14560,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14381,7 +14573,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -14440,7 +14632,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\x8a)\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xca)\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -14500,7 +14692,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vwait_cancel\x18E \x01(\v2\x1e.raftboard.board.v1.WaitCancelH\x00R\n" +
 	"waitCancel\x127\n" +
 	"\aenqueue\x18F \x01(\v2\x1b.raftboard.board.v1.EnqueueH\x00R\aenqueue\x121\n" +
-	"\x05purge\x18G \x01(\v2\x19.raftboard.board.v1.PurgeH\x00R\x05purge\x12D\n" +
+	"\x05purge\x18G \x01(\v2\x19.raftboard.board.v1.PurgeH\x00R\x05purge\x12>\n" +
+	"\n" +
+	"work_batch\x18H \x01(\v2\x1d.raftboard.board.v1.WorkBatchH\x00R\tworkBatch\x12D\n" +
 	"\fphase_define\x18P \x01(\v2\x1f.raftboard.board.v1.PhaseDefineH\x00R\vphaseDefine\x12>\n" +
 	"\n" +
 	"phase_lock\x18Q \x01(\v2\x1d.raftboard.board.v1.PhaseLockH\x00R\tphaseLock\x12A\n" +
@@ -14799,7 +14993,17 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
-	"\x04park\x18\x05 \x01(\bR\x04park\"V\n" +
+	"\x04park\x18\x05 \x01(\bR\x04park\"?\n" +
+	"\tWorkBatch\x122\n" +
+	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x89\x02\n" +
+	"\bWorkStep\x12\x12\n" +
+	"\x04loop\x18\x01 \x01(\tR\x04loop\x12:\n" +
+	"\bcomplete\x18\x02 \x01(\v2\x1c.raftboard.board.v1.CompleteH\x00R\bcomplete\x12.\n" +
+	"\x04fail\x18\x03 \x01(\v2\x18.raftboard.board.v1.FailH\x00R\x04fail\x127\n" +
+	"\arelease\x18\x04 \x01(\v2\x1b.raftboard.board.v1.ReleaseH\x00R\arelease\x12>\n" +
+	"\n" +
+	"claim_next\x18\x05 \x01(\v2\x1d.raftboard.board.v1.ClaimNextH\x00R\tclaimNextB\x04\n" +
+	"\x02op\"V\n" +
 	"\x06Reopen\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01B\x10\n" +
@@ -15302,7 +15506,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"credential\x18\x0e \x01(\tR\n" +
 	"credential\x121\n" +
-	"\x04lock\x18\x0f \x01(\v2\x1d.raftboard.board.v1.LockPathsR\x04lock\"\xd4\x03\n" +
+	"\x04lock\x18\x0f \x01(\v2\x1d.raftboard.board.v1.LockPathsR\x04lock\"\xea\x03\n" +
 	"\x04Kept\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
 	"\tbody_hash\x18\x02 \x01(\fR\bbodyHash\x125\n" +
@@ -15323,7 +15527,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkept_t_ms\x18\x0f \x01(\x03R\akeptTMs\x12\x14\n" +
 	"\x05field\x18\x10 \x01(\tR\x05field\x12\x10\n" +
 	"\x03got\x18\x11 \x01(\x04R\x03got\x12\x16\n" +
-	"\x06failed\x18\x12 \x01(\rR\x06failedJ\x04\b\n" +
+	"\x06failed\x18\x12 \x01(\rR\x06failed\x12\x14\n" +
+	"\x05steps\x18\x13 \x01(\fR\x05stepsJ\x04\b\n" +
 	"\x10\v\"\x83\x06\n" +
 	"\x05Event\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
@@ -15953,7 +16158,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 15)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 122)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(PhaseStrategy)(0),       // 1: raftboard.board.v1.PhaseStrategy
@@ -16017,110 +16222,112 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Release)(nil),          // 59: raftboard.board.v1.Release
 	(*Complete)(nil),         // 60: raftboard.board.v1.Complete
 	(*Fail)(nil),             // 61: raftboard.board.v1.Fail
-	(*Reopen)(nil),           // 62: raftboard.board.v1.Reopen
-	(*ForceRelease)(nil),     // 63: raftboard.board.v1.ForceRelease
-	(*Unpark)(nil),           // 64: raftboard.board.v1.Unpark
-	(*Enqueue)(nil),          // 65: raftboard.board.v1.Enqueue
-	(*Item)(nil),             // 66: raftboard.board.v1.Item
-	(*Backlog)(nil),          // 67: raftboard.board.v1.Backlog
-	(*Purge)(nil),            // 68: raftboard.board.v1.Purge
-	(*Selection)(nil),        // 69: raftboard.board.v1.Selection
-	(*CancelItems)(nil),      // 70: raftboard.board.v1.CancelItems
-	(*RetryItems)(nil),       // 71: raftboard.board.v1.RetryItems
-	(*EditItems)(nil),        // 72: raftboard.board.v1.EditItems
-	(*KeyList)(nil),          // 73: raftboard.board.v1.KeyList
-	(*QueueSet)(nil),         // 74: raftboard.board.v1.QueueSet
-	(*Rate)(nil),             // 75: raftboard.board.v1.Rate
-	(*QueueRule)(nil),        // 76: raftboard.board.v1.QueueRule
-	(*Grants)(nil),           // 77: raftboard.board.v1.Grants
-	(*Retried)(nil),          // 78: raftboard.board.v1.Retried
-	(*LockPaths)(nil),        // 79: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 80: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 81: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 82: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 83: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 84: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 85: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 86: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 87: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 88: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 89: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 90: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 91: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 92: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 93: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 94: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 95: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 96: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 97: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 98: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 99: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 100: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 101: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 102: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 103: raftboard.board.v1.ReadPair
-	(*Mark)(nil),             // 104: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 105: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 106: raftboard.board.v1.Lease
-	(*Ended)(nil),            // 107: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 108: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 109: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 110: raftboard.board.v1.Kept
-	(*Event)(nil),            // 111: raftboard.board.v1.Event
-	(*Node)(nil),             // 112: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 113: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 114: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 115: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 116: raftboard.board.v1.Usage
-	(*Removed)(nil),          // 117: raftboard.board.v1.Removed
-	(*RemovedGroup)(nil),     // 118: raftboard.board.v1.RemovedGroup
-	(*NamespaceCounts)(nil),  // 119: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 120: raftboard.board.v1.Result
-	(*Tally)(nil),            // 121: raftboard.board.v1.Tally
-	(*Need)(nil),             // 122: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 123: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 124: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 125: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 126: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 127: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 128: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 129: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 130: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 131: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 132: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 133: raftboard.board.v1.Job
-	(*Floor)(nil),            // 134: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 135: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 136: raftboard.board.v1.Wording
-	(*Post)(nil),             // 137: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 138: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 139: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 140: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 141: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 142: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 143: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 144: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 145: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 146: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 147: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 148: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 149: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 150: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 151: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 152: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 153: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 154: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 155: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 156: raftboard.board.v1.MarkRead
-	(*FileSettings)(nil),     // 157: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 158: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 159: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 160: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 161: raftboard.board.v1.Watermark
-	(*File)(nil),             // 162: raftboard.board.v1.File
-	(*FileChange)(nil),       // 163: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 164: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 165: raftboard.board.v1.Member
+	(*WorkBatch)(nil),        // 62: raftboard.board.v1.WorkBatch
+	(*WorkStep)(nil),         // 63: raftboard.board.v1.WorkStep
+	(*Reopen)(nil),           // 64: raftboard.board.v1.Reopen
+	(*ForceRelease)(nil),     // 65: raftboard.board.v1.ForceRelease
+	(*Unpark)(nil),           // 66: raftboard.board.v1.Unpark
+	(*Enqueue)(nil),          // 67: raftboard.board.v1.Enqueue
+	(*Item)(nil),             // 68: raftboard.board.v1.Item
+	(*Backlog)(nil),          // 69: raftboard.board.v1.Backlog
+	(*Purge)(nil),            // 70: raftboard.board.v1.Purge
+	(*Selection)(nil),        // 71: raftboard.board.v1.Selection
+	(*CancelItems)(nil),      // 72: raftboard.board.v1.CancelItems
+	(*RetryItems)(nil),       // 73: raftboard.board.v1.RetryItems
+	(*EditItems)(nil),        // 74: raftboard.board.v1.EditItems
+	(*KeyList)(nil),          // 75: raftboard.board.v1.KeyList
+	(*QueueSet)(nil),         // 76: raftboard.board.v1.QueueSet
+	(*Rate)(nil),             // 77: raftboard.board.v1.Rate
+	(*QueueRule)(nil),        // 78: raftboard.board.v1.QueueRule
+	(*Grants)(nil),           // 79: raftboard.board.v1.Grants
+	(*Retried)(nil),          // 80: raftboard.board.v1.Retried
+	(*LockPaths)(nil),        // 81: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 82: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 83: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 84: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 85: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 86: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 87: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 88: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 89: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 90: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 91: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 92: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 93: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 94: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 95: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 96: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 97: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 98: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 99: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 100: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 101: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 102: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 103: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 104: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 105: raftboard.board.v1.ReadPair
+	(*Mark)(nil),             // 106: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 107: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 108: raftboard.board.v1.Lease
+	(*Ended)(nil),            // 109: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 110: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 111: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 112: raftboard.board.v1.Kept
+	(*Event)(nil),            // 113: raftboard.board.v1.Event
+	(*Node)(nil),             // 114: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 115: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 116: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 117: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 118: raftboard.board.v1.Usage
+	(*Removed)(nil),          // 119: raftboard.board.v1.Removed
+	(*RemovedGroup)(nil),     // 120: raftboard.board.v1.RemovedGroup
+	(*NamespaceCounts)(nil),  // 121: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 122: raftboard.board.v1.Result
+	(*Tally)(nil),            // 123: raftboard.board.v1.Tally
+	(*Need)(nil),             // 124: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 125: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 126: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 127: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 128: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 129: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 130: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 131: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 132: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 133: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 134: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 135: raftboard.board.v1.Job
+	(*Floor)(nil),            // 136: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 137: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 138: raftboard.board.v1.Wording
+	(*Post)(nil),             // 139: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 140: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 141: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 142: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 143: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 144: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 145: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 146: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 147: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 148: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 149: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 150: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 151: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 152: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 153: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 154: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 155: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 156: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 157: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 158: raftboard.board.v1.MarkRead
+	(*FileSettings)(nil),     // 159: raftboard.board.v1.FileSettings
+	(*FileAnswer)(nil),       // 160: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 161: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 162: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 163: raftboard.board.v1.Watermark
+	(*File)(nil),             // 164: raftboard.board.v1.File
+	(*FileChange)(nil),       // 165: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 166: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 167: raftboard.board.v1.Member
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -16163,198 +16370,204 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	59,  // 37: raftboard.board.v1.Command.release:type_name -> raftboard.board.v1.Release
 	60,  // 38: raftboard.board.v1.Command.complete:type_name -> raftboard.board.v1.Complete
 	61,  // 39: raftboard.board.v1.Command.fail:type_name -> raftboard.board.v1.Fail
-	62,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
-	63,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
-	64,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
+	64,  // 40: raftboard.board.v1.Command.reopen:type_name -> raftboard.board.v1.Reopen
+	65,  // 41: raftboard.board.v1.Command.force_release:type_name -> raftboard.board.v1.ForceRelease
+	66,  // 42: raftboard.board.v1.Command.unpark:type_name -> raftboard.board.v1.Unpark
 	57,  // 43: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
-	65,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
-	68,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	82,  // 46: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	86,  // 47: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	87,  // 48: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	88,  // 49: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	89,  // 50: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	90,  // 51: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	91,  // 52: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	92,  // 53: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	93,  // 54: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	137, // 55: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	138, // 56: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	139, // 57: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	140, // 58: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	141, // 59: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	142, // 60: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	143, // 61: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	144, // 62: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	145, // 63: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	146, // 64: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	147, // 65: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	148, // 66: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	149, // 67: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	150, // 68: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	151, // 69: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	152, // 70: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	153, // 71: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	154, // 72: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	155, // 73: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
-	70,  // 74: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
-	71,  // 75: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
-	72,  // 76: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
-	74,  // 77: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	79,  // 78: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	80,  // 79: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	156, // 80: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
-	112, // 81: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	16,  // 82: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	98,  // 83: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	98,  // 84: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	40,  // 85: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	41,  // 86: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 87: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 88: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 89: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	41,  // 90: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	48,  // 91: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	41,  // 92: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	44,  // 93: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	45,  // 94: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	46,  // 95: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	55,  // 96: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	59,  // 97: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	60,  // 98: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	61,  // 99: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	89,  // 100: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	137, // 101: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	145, // 102: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	146, // 103: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	147, // 104: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	148, // 105: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	149, // 106: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	150, // 107: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	47,  // 108: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	49,  // 109: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	53,  // 110: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	56,  // 111: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	66,  // 112: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	67,  // 113: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	41,  // 114: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	4,   // 115: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 116: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	69,  // 117: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	69,  // 118: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	69,  // 119: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 120: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	73,  // 121: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	75,  // 122: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	75,  // 123: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	77,  // 124: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	41,  // 125: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	83,  // 126: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	84,  // 127: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	85,  // 128: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	41,  // 129: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	85,  // 130: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	1,   // 131: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	2,   // 132: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	84,  // 133: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	85,  // 134: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	3,   // 135: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	97,  // 136: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	157, // 137: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	9,   // 138: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	41,  // 139: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	102, // 140: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	100, // 141: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	5,   // 142: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	4,   // 143: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	5,   // 144: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	105, // 145: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	78,  // 146: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	5,   // 147: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	7,   // 148: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	107, // 149: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	55,  // 150: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	56,  // 151: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	153, // 152: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	79,  // 153: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	10,  // 154: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 155: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	8,   // 156: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	9,   // 157: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	5,   // 158: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	11,  // 159: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	113, // 160: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	112, // 161: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	16,  // 162: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	67,  // 163: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	118, // 164: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	10,  // 165: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	11,  // 166: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	136, // 167: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	105, // 168: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	119, // 169: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	107, // 170: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	123, // 171: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	120, // 172: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	12,  // 173: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	121, // 174: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	122, // 175: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	107, // 176: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	6,   // 177: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	78,  // 178: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	81,  // 179: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	158, // 180: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	11,  // 181: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	7,   // 182: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	114, // 183: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	98,  // 184: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	115, // 185: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	159, // 186: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	94,  // 187: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	95,  // 188: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	13,  // 189: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	14,  // 190: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	131, // 191: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	125, // 192: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	99,  // 193: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	106, // 194: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	108, // 195: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	110, // 196: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	111, // 197: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	130, // 198: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	135, // 199: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	129, // 200: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	100, // 201: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	101, // 202: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	103, // 203: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	116, // 204: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	134, // 205: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	36,  // 206: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	94,  // 207: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	95,  // 208: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	96,  // 209: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	128, // 210: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	127, // 211: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	94,  // 212: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	126, // 213: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	109, // 214: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	160, // 215: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	161, // 216: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	162, // 217: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	163, // 218: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	164, // 219: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	165, // 220: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	133, // 221: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	99,  // 222: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	117, // 223: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	76,  // 224: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	19,  // 225: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	114, // 226: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	227, // [227:227] is the sub-list for method output_type
-	227, // [227:227] is the sub-list for method input_type
-	227, // [227:227] is the sub-list for extension type_name
-	227, // [227:227] is the sub-list for extension extendee
-	0,   // [0:227] is the sub-list for field type_name
+	67,  // 44: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
+	70,  // 45: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
+	62,  // 46: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
+	84,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	88,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	89,  // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	90,  // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	91,  // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	92,  // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	93,  // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	94,  // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	95,  // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	139, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	140, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	141, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	142, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	143, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	144, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	145, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	146, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	147, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	148, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	149, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	150, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	151, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	152, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	153, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	154, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	155, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	156, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	157, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	72,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
+	73,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
+	74,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
+	76,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
+	81,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	82,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	158, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	114, // 82: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	16,  // 83: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	100, // 84: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	100, // 85: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	40,  // 86: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	41,  // 87: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 88: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 89: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 90: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	41,  // 91: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	48,  // 92: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	41,  // 93: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	44,  // 94: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	45,  // 95: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	46,  // 96: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	55,  // 97: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	59,  // 98: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	60,  // 99: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 100: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	91,  // 101: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	139, // 102: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	147, // 103: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	148, // 104: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	149, // 105: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	150, // 106: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	151, // 107: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	152, // 108: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	47,  // 109: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	49,  // 110: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	53,  // 111: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	56,  // 112: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	63,  // 113: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	60,  // 114: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	61,  // 115: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	59,  // 116: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	56,  // 117: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	68,  // 118: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	69,  // 119: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	41,  // 120: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	4,   // 121: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 122: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	71,  // 123: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	71,  // 124: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	71,  // 125: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	75,  // 126: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	75,  // 127: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	77,  // 128: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	77,  // 129: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	79,  // 130: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	41,  // 131: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	85,  // 132: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	86,  // 133: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	87,  // 134: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	41,  // 135: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	87,  // 136: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	1,   // 137: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	2,   // 138: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	86,  // 139: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	87,  // 140: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	3,   // 141: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	99,  // 142: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	159, // 143: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	9,   // 144: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	41,  // 145: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	104, // 146: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	102, // 147: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	5,   // 148: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	4,   // 149: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	5,   // 150: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	107, // 151: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	80,  // 152: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	5,   // 153: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	7,   // 154: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	109, // 155: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	55,  // 156: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	56,  // 157: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	155, // 158: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	81,  // 159: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	10,  // 160: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 161: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	8,   // 162: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	9,   // 163: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	5,   // 164: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	11,  // 165: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	115, // 166: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	114, // 167: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	16,  // 168: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	69,  // 169: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	120, // 170: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	10,  // 171: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	11,  // 172: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	138, // 173: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	107, // 174: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	121, // 175: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	109, // 176: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	125, // 177: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	122, // 178: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	12,  // 179: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	123, // 180: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	124, // 181: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	109, // 182: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	6,   // 183: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	80,  // 184: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	83,  // 185: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	160, // 186: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	11,  // 187: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	7,   // 188: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	116, // 189: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	100, // 190: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	117, // 191: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	161, // 192: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	96,  // 193: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	97,  // 194: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	13,  // 195: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	14,  // 196: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	133, // 197: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	127, // 198: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	101, // 199: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	108, // 200: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	110, // 201: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	112, // 202: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	113, // 203: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	132, // 204: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	137, // 205: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	131, // 206: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	102, // 207: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	103, // 208: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	105, // 209: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	118, // 210: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	136, // 211: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	36,  // 212: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	96,  // 213: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	97,  // 214: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	98,  // 215: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	130, // 216: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	129, // 217: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	96,  // 218: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	128, // 219: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	111, // 220: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	162, // 221: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	163, // 222: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	164, // 223: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	165, // 224: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	166, // 225: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	167, // 226: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	135, // 227: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	101, // 228: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	119, // 229: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	78,  // 230: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	19,  // 231: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	116, // 232: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	233, // [233:233] is the sub-list for method output_type
+	233, // [233:233] is the sub-list for method input_type
+	233, // [233:233] is the sub-list for extension type_name
+	233, // [233:233] is the sub-list for extension extendee
+	0,   // [0:233] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -16405,6 +16618,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_WaitCancel)(nil),
 		(*Command_Enqueue)(nil),
 		(*Command_Purge)(nil),
+		(*Command_WorkBatch)(nil),
 		(*Command_PhaseDefine)(nil),
 		(*Command_PhaseLock)(nil),
 		(*Command_PhaseRenew)(nil),
@@ -16469,21 +16683,27 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[41].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[43].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[45].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[47].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[48].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[48].OneofWrappers = []any{
+		(*WorkStep_Complete)(nil),
+		(*WorkStep_Fail)(nil),
+		(*WorkStep_Release)(nil),
+		(*WorkStep_ClaimNext)(nil),
+	}
 	file_fsm_pb_board_proto_msgTypes[49].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[50].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[51].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[57].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[53].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[64].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[71].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[72].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[61].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[66].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[73].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[74].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[75].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[76].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[77].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[91].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[105].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[117].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[79].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[93].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[107].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[119].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -16525,7 +16745,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      15,
-			NumMessages:   122,
+			NumMessages:   124,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
