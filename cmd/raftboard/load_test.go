@@ -13,7 +13,7 @@ func TestBenchMeasuresEveryWorkloadAndLeavesNothingBehind(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	stdout, stderr, status := raftboard(t, dir, nil, "bench", "--workload", strings.Join(bench.Workloads(), ","), "--callers", "3", "--leases", "2", "--size", "64", "--connections", "2",
-		"--watchers", "3", "--stalled", "1", "--loops", "9", "--rate", "1000", "--duration", "1s", "--warmup", "100ms", "--dir", dir, "--node-flag=--log-level=warn", "-o", "json")
+		"--watchers", "3", "--stalled", "1", "--loops", "9", "--items", "50", "--rate", "1000", "--duration", "1s", "--warmup", "100ms", "--dir", dir, "--node-flag=--log-level=warn", "-o", "json")
 	var rows []struct {
 		Workload string         `json:"workload"`
 		Rate     float64        `json:"ops_per_s"`

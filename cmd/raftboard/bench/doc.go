@@ -6,6 +6,9 @@
 // answered is counted by kind, and a workload that had any of that has no figures: an error rate is
 // no speed.
 //
+// The workload work has no window of a fixed length. It posts a backlog, lets whole workers finish it,
+// and then checks that every result is stored.
+//
 // Load knows no system: anything that can be called can be measured with it. Board gives it the
 // workloads of a raftboard cluster, on a board of its own that is deleted afterwards. Callers share
 // a few connections, as the goroutines of a process do. Run is the command: it starts three nodes on

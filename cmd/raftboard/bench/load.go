@@ -26,7 +26,8 @@ type Load struct {
 	Nodes    func() []int       // processes whose CPU time is to be measured; nil: none
 	Kind     func(error) string // names an error for the count; nil: its text
 
-	began []func() // told when the window begins
+	began  []func() // told when the window begins
+	settle []func() // Drain waits for these before it reads the results
 }
 
 const (
@@ -49,6 +50,14 @@ type Sample struct {
 	latency *hdrhistogram.Histogram // µs
 	nodes   time.Duration           // CPU time of Load.Nodes; below 0: unknown
 	self    time.Duration           // CPU time of this process
+}
+
+// charge records the CPU time that was spent in the window.
+func (s *Sample) charge(before, after usage) {
+	s.nodes, s.self = after.nodes-before.nodes, after.self-before.self
+	if after.nodes < 0 || before.nodes < 0 {
+		s.nodes = -1
+	}
 }
 
 // Rate is operations a second.
@@ -158,11 +167,7 @@ func (l Load) Run(ctx context.Context, w Work) (*Sample, error) {
 	phase.Store(over)
 	close(ended)
 	s := &Sample{Seconds: time.Since(began).Seconds(), Errors: map[string]int64{}, latency: newHistogram()}
-	after := l.usage()
-	s.nodes, s.self = after.nodes-before.nodes, after.self-before.self
-	if after.nodes < 0 || before.nodes < 0 {
-		s.nodes = -1
-	}
+	s.charge(before, l.usage())
 	all.Wait()
 	for _, t := range tallies {
 		s.latency.Merge(t.latency)

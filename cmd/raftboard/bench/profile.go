@@ -29,8 +29,11 @@ func (o *Options) measureWithProfiles(ctx context.Context, cluster *localcluster
 		return filepath.Join(o.ProfileDir, fmt.Sprintf("%s-%d-%s.pprof", workload, l.Callers, role))
 	}
 	group, ctx := errgroup.WithContext(ctx)
+	var profiles errgroup.Group
+	// A profile can outlast a backlog, and should not show the check of its results.
+	l.settle = append(l.settle, func() { _ = profiles.Wait() }) // group reports the error
 	l.began = append(l.began, func() {
-		group.Go(func() error { return profileSelf(ctx, o.Duration, path("client")) })
+		profiles.Go(func() error { return profileSelf(ctx, o.Duration, path("client")) })
 		followers := 0
 		for _, n := range cluster.Nodes {
 			role := "leader"
@@ -38,8 +41,9 @@ func (o *Options) measureWithProfiles(ctx context.Context, cluster *localcluster
 				followers++
 				role = fmt.Sprint("follower", followers)
 			}
-			group.Go(func() error { return profileNode(ctx, n, o.Duration, path(role)) })
+			profiles.Go(func() error { return profileNode(ctx, n, o.Duration, path(role)) })
 		}
+		group.Go(profiles.Wait)
 	})
 	var rows []Row
 	group.Go(func() (err error) {

@@ -24,6 +24,7 @@ type Options struct {
 	Stalled     int // of them, that never read
 	Loops       int // of the workload hold
 	Leases      int // of each of them
+	Items       int // of the workload work
 	Rate        int // operations a second at most; 0: as fast as they are answered
 	Size        int // bytes of a value
 	Warmup      time.Duration
@@ -67,6 +68,8 @@ func (o *Options) Validate() error {
 		return fmt.Errorf("--stalled %d: somebody of %d watchers has to read", o.Stalled, o.Watchers)
 	case o.Loops < 1 || o.Loops > heldAtMost || o.Leases < 0 || o.Leases > state.MaxTxn:
 		return fmt.Errorf("--loops %d --leases %d: it takes 1 to %d loops, of up to %d leases", o.Loops, o.Leases, heldAtMost, state.MaxTxn)
+	case o.Items < 1 && slices.Contains(o.Workloads, "work"):
+		return fmt.Errorf("--items %d: it takes 1 or more", o.Items)
 	case o.Rate < 0:
 		return fmt.Errorf("--rate %d: it takes 0 or more", o.Rate)
 	case o.Size < 2 || o.Size > 64<<10:
@@ -126,7 +129,11 @@ func Run(ctx context.Context, o Options) (rows []Row, err error) {
 			if (workload == "watch" || workload == "hold") && callers != o.Callers[0] {
 				continue // it has one caller, however many others have
 			}
-			o.Progress(fmt.Sprintf("%s with %d callers for %v", workload, callers, o.Warmup+o.Duration))
+			extent := fmt.Sprint(o.Warmup + o.Duration)
+			if workload == "work" {
+				extent = fmt.Sprint(o.Items, " items")
+			}
+			o.Progress(fmt.Sprintf("%s with %d callers for %s", workload, callers, extent))
 			l := Load{Callers: callers, Rate: o.Rate, Warmup: o.Warmup, Duration: o.Duration, Nodes: pids, Kind: Kind}
 			more, err := measure(ctx, workload, l)
 			if err != nil {
@@ -199,6 +206,12 @@ func (o *Options) measure(ctx context.Context, workload string, l Load) (rows []
 		}
 		return []Row{{Workload: "watch: writes", Callers: 1, Sample: writes},
 			{Workload: "watch: events", Callers: o.Watchers - o.Stalled, Sample: deliveries}}, nil
+	case "work":
+		s, err := l.Drain(ctx, b.Backlog(o.Items))
+		if err != nil {
+			return nil, err
+		}
+		return []Row{{Workload: workload, Callers: l.Callers, Sample: s}}, nil
 	case "hold":
 		s, err := b.hold(ctx, l, o.Loops, o.Leases)
 		if err != nil {
